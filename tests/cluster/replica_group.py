@@ -27,8 +27,8 @@ from fauna.cluster.data_node import DataNode, NodeOptions
 from fauna.cluster.proxy.protocol import GREETING
 from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP, Group, State
+from fauna.coordinator.local import LocalCoordinator
 from fauna.coordinator.protocol import Coordinator
-from fauna.txn.decision_log.log import LocalCoordinator
 from tests.harness.server import free_port
 
 

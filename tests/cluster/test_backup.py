@@ -30,8 +30,8 @@ from fauna.cluster.peer_client import Peers
 from fauna.cluster.status import ClusterTarget, asked
 from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP
+from fauna.coordinator.local import LocalCoordinator
 from fauna.progress import Progress
-from fauna.txn.decision_log.log import LocalCoordinator
 from tests.cluster.replica_group import NEEDS_PROGRAMS, Nodes, three_nodes, until
 from tests.server.worker import Worker
 

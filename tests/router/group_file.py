@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from pathlib import Path
 
-from fauna.coordinator.protocol import Coordinator, Decision, DecisionTicket, Lease, Versioned
+from fauna.coordinator.protocol import Coordinator, Lease, Versioned
 
 
 class GroupFile(Coordinator):
@@ -54,14 +54,6 @@ class GroupFile(Coordinator):
 
     def leases(self, prefix: str) -> tuple[Lease, ...]:
         return ()
-
-    def _decide(self, gtrid: str, decision: Decision) -> DecisionTicket:
-        raise NotImplementedError
-
-    def decisions(self) -> Mapping[str, Decision]:
-        return {}
-
-    def forget(self, gtrid: str) -> None: ...
 
     def close(self) -> None:
         self._closed = True

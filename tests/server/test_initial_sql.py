@@ -11,6 +11,7 @@ from unittest.mock import Mock
 import pytest
 
 from fauna.cluster.topology import query_lease
+from fauna.coordinator.local import LocalCoordinator
 from fauna.errors import StartError, error
 from fauna.server.initial_sql import FileMark, InitialSql
 from fauna.server.initial_sql_mark import NAME, ClusterMark
@@ -18,7 +19,6 @@ from fauna.server.standalone import Backend
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.settings import load
-from fauna.txn.decision_log.log import LocalCoordinator
 
 
 # A statement in initial SQL has the same effect as one that a client sends.

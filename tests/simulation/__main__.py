@@ -6,6 +6,7 @@ import argparse
 import sys
 from collections.abc import Callable
 
+from fauna.errors import FaunaError
 from tests import simulation
 from tests.simulation import engine, model
 
@@ -31,7 +32,7 @@ def main() -> int:
         for seed in seeds:
             try:
                 story = simulate(seed)
-            except AssertionError as torn:
+            except (AssertionError, FaunaError) as torn:
                 failed += 1
                 notes = getattr(torn, "__notes__", [])
                 print(
@@ -47,7 +48,7 @@ def main() -> int:
     return 1 if failed else 0
 
 
-def _brief(seed: int, torn: AssertionError, notes: list[str]) -> str:
+def _brief(seed: int, torn: Exception, notes: list[str]) -> str:
     return f"seed {seed}: {torn}\n    {notes[-1].splitlines()[-1] if notes else ''}"
 
 

@@ -10,33 +10,35 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
 from itertools import count
-from typing import Any
 
 from fauna.errors import FaunaError, SqlError
+from fauna.shard.engine_errors import UniqueViolation
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, MatchCheck, Params, Statements, TableAccess
+from fauna.shard.searches import Search
+from fauna.shard.shard import Isolation, Lookup, MatchCheck, Written
+from fauna.shard.sqlite.transactions.prepared import Prepared, prepare
+from fauna.shard.sqlite.transactions.transaction import Transaction
 from fauna.sqltypes import MustWait, Ticket
-from fauna.txn.distributed_transaction import DistributedTransaction
 
 ACCOUNTS = 3  # on each shard
 START_AMOUNT = 100
 ITEMS = 12
 NAMES = 8
-SUM = "SELECT (SELECT SUM(amount) FROM account) + (SELECT COALESCE(SUM(worth), 0) FROM item)"
-_ALL = (TableAccess("account"), TableAccess("item"))
+_COLUMNS = frozenset({"id", "amount", "name", "worth", "top"})
 _UNSURE = 1180  # the client is not told whether it was committed
 _EXPECTED = {1021, 1205, 1213, 1317, _UNSURE}
 
 
 class Fate(Enum):
     """running, committing  not answered yet      present, absent    what it must be from now on
-    unknown                 all of it, or nothing"""
+    unknown                 all of it, or nothing    prepared           it must survive until its client ends it"""
 
     RUNNING = 1
     COMMITTING = 2
     UNKNOWN = 3
     PRESENT = 4
     ABSENT = 5
+    PREPARED = 6
 
 
 class Torn(AssertionError):
@@ -75,14 +77,14 @@ class Refused(Exception):
     """The statement fails: what it wants to write is taken."""
 
 
-Statement = Callable[[DistributedTransaction, Effects], None]
+Statement = Callable[[Transaction, Effects], None]
 
 
 class Client:
     def __init__(
         self, number: int, shards: int, dice: random.Random, say: Callable[[str], None], ticks: count[int],
-        begin: Callable[[Isolation, float, Watch], DistributedTransaction], check_sum: Callable[[str, int], None],
-        books: list[Record],
+        begin: Callable[[Isolation, float, Watch], Transaction], check_sum: Callable[[str, int], None],
+        books: list[Record], stop_if_crashed: Callable[[], None],
     ) -> None:  # fmt: skip
         self.number = number
         self._shards = shards
@@ -92,8 +94,10 @@ class Client:
         self._begin = begin
         self._check_sum = check_sum
         self._books = books
+        self._stop_if_crashed = stop_if_crashed
+        self._prepared: Prepared | None = None
         self._watch = Watch()
-        self.transaction: DistributedTransaction | None = None
+        self.transaction: Transaction | None = None
         self._isolation = Isolation.READ_COMMITTED
         self.record = Record(0)
         self._savepoints: list[tuple[str, Effects]] = []
@@ -129,7 +133,7 @@ class Client:
         if self._commit is not None:
             self._say(f"client {self.number} leaves while {self.record.number} commits")
             return self._over(Fate.UNKNOWN)
-        if self.transaction is not None:
+        if self.transaction is not None and self._prepared is None:
             self._say(f"client {self.number} leaves {self.record.number}")
             self.transaction.rollback()
             self._over(Fate.ABSENT)
@@ -139,6 +143,8 @@ class Client:
         """The next thing that it does."""
         if self._commit is not None:
             return self._answered(self._commit)
+        if self._prepared is not None:
+            return self._end_prepared(self._prepared)
         self._awaited = None
         if self.transaction is None:
             return self._start()
@@ -149,19 +155,19 @@ class Client:
         transaction = self.transaction
         effects = self.record.effects.copy()
         try:
+            transaction.lock()
             statement(transaction, effects)
         except MustWait as waiting:
             self._say(f"{self.record.number}: {what} waits")
             self._awaited = waiting.ticket
-        except (Refused, FaunaError) as problem:
+        except (Refused, UniqueViolation, FaunaError) as problem:
             self._failed(what, problem)
         else:
             self._say(f"{self.record.number}: {what}")
             self.record.effects = effects
             self._statement = None
-        if self.transaction is transaction and self._commit is None:
-            if self._awaited is None:
-                transaction.stop_waiting()
+        if self.transaction is transaction and self._commit is None and self._awaited is None:
+            transaction.stop_waiting()
             transaction.pause()
         return None
 
@@ -173,7 +179,7 @@ class Client:
         assert self.transaction is not None
         if not self.transaction.is_open or self._ending or self._dice.random() < 0.3:
             self.transaction.rollback()
-            self._over(Fate.ABSENT)
+            self._over(Fate.UNKNOWN if self._ending and getattr(problem, "errno", 0) == _UNSURE else Fate.ABSENT)
 
     def _answered(self, ticket: Ticket) -> None:
         try:
@@ -188,7 +194,7 @@ class Client:
 
     def _over(self, fate: Fate) -> None:
         self.record.fate = fate
-        self.transaction = self._statement = self._awaited = self._commit = None
+        self.transaction = self._statement = self._awaited = self._commit = self._prepared = None
 
     # ── what it does ──
 
@@ -205,7 +211,7 @@ class Client:
     def _next(self) -> tuple[str, Statement]:
         dice = self._dice
         if self._ending:
-            return "COMMIT", self._commit_it
+            return ("XA PREPARE", self._prepare) if dice.random() < 0.2 else ("COMMIT", self._commit_it)
         chance = dice.random()
         if chance < 0.03:
             return "ROLLBACK", self._roll_back
@@ -228,7 +234,7 @@ class Client:
     def _set_savepoint(self) -> tuple[str, Statement]:
         name = self._dice.choice("st")
 
-        def run(transaction: DistributedTransaction, effects: Effects) -> None:
+        def run(transaction: Transaction, effects: Effects) -> None:
             transaction.savepoint(name)
             self._savepoints = [each for each in self._savepoints if each[0] != name] + [(name, effects.copy())]
 
@@ -239,7 +245,7 @@ class Client:
         name, saved = self._savepoints[at]
         back = self._dice.random() < 0.7
 
-        def run(transaction: DistributedTransaction, effects: Effects) -> None:
+        def run(transaction: Transaction, effects: Effects) -> None:
             if back:
                 transaction.rollback_to(name)
                 del self._savepoints[at + 1 :]
@@ -253,57 +259,34 @@ class Client:
 
     def _transfer(self) -> tuple[str, Statement]:
         first, second = self._account(), self._account()
-        amount, by_point = self._dice.randint(1, 9), self._dice.random() < 0.4
+        amount = self._dice.randint(1, 9)
+        reads_first = self._isolation is not Isolation.READ_COMMITTED and self._dice.random() < 0.4
 
-        def run(transaction: DistributedTransaction, effects: Effects) -> None:
-            if by_point:
-                # Two statements of the session; between them it is as if there had been a pause.
-                self._add_to_row(transaction, effects, first, -amount, second, amount)
-                return
+        def run(transaction: Transaction, effects: Effects) -> None:
             with _Statement(transaction):
-                self._add(transaction, effects, first, -amount)
+                self._add(transaction, effects, first, -amount, reads_first=reads_first)
                 self._add(transaction, effects, second, amount)
 
-        return f"{amount} from {first} to {second}{' by rowid' if by_point else ''}", run
+        return f"{amount} from {first} to {second}{' after a plain read' if reads_first else ''}", run
 
-    def _add(self, transaction: DistributedTransaction, effects: Effects, account: int, amount: int) -> None:
-        writer = transaction.writer(account % self._shards)
-        writer.branch.lock()
-        match = MatchCheck("SELECT rowid FROM account WHERE id = ?1", (account,), "account")
-        sql = "UPDATE account SET amount = amount + ?2 WHERE id = ?1"
-        if writer.write(sql, (account, amount), match=match).changes != 1:
+    def _add(self, transaction: Transaction, effects: Effects, account: int, amount: int, *, reads_first: bool = False) -> None:
+        shard, sql, value = account % self._shards, "UPDATE account SET amount = amount + ?2 WHERE id = ?1", amount
+        if reads_first:  # the update must not be lost
+            query = by_id("account", "SELECT amount FROM account WHERE id = ?1")
+            ((had,),) = transaction.reader(shard).query(query, (account,), inline=False)
+            sql, value = "UPDATE account SET amount = ?2 WHERE id = ?1", _int(had) + amount
+        written = _write(transaction, shard, by_id("account", sql), account, value)
+        if written.changes != 1:
             raise Torn(f"account {account} is not there")
         effects.move(account, amount)
-
-    def _add_to_row(
-        self, transaction: DistributedTransaction, effects: Effects, first: int, less: int, second: int, more: int
-    ) -> None:
-        rows = []
-        for account in (first, second):
-            writer = transaction.writer(account % self._shards)
-            found = writer.read_row("account", account, "SELECT amount FROM account WHERE id = ?1", (account,), inline=False)
-            if found is None or first == second:
-                with _Statement(transaction):
-                    self._add(transaction, effects, first, less)
-                    self._add(transaction, effects, second, more)
-                return
-            rows.append((writer, account, found[0][0]))
-        for (writer, account, amount), change in zip(rows, (less, more), strict=True):
-            sql = "UPDATE account SET amount = ?1 WHERE id = ?2"
-            writer.write_row("UPDATE", "account", account, sql, (_int(amount) + change, account))
-            effects.move(account, change)
 
     def _in_one_write(self) -> tuple[str, Statement]:
         shard, amount = self._dice.randrange(self._shards), self._dice.randint(1, 9)
         first, second = (self._shards * each + shard for each in self._dice.sample(range(ACCOUNTS), 2))
 
-        def run(transaction: DistributedTransaction, effects: Effects) -> None:
-            writer = transaction.writer(shard)
-            writer.branch.lock()
-            params = (first, second, amount)
-            match = MatchCheck("SELECT rowid FROM account WHERE id IN (?1, ?2)", (first, second), "account")
+        def run(transaction: Transaction, effects: Effects) -> None:
             sql = "UPDATE account SET amount = amount + CASE id WHEN ?1 THEN -?3 ELSE ?3 END WHERE id IN (?1, ?2)"
-            if writer.write(sql, params, match=match).changes != 2:
+            if _write(transaction, shard, whole("account", sql), first, second, amount).changes != 2:
                 raise Torn(f"accounts {first} and {second} are not there")
             effects.move(first, -amount)
             effects.move(second, amount)
@@ -313,17 +296,15 @@ class Client:
     def _buy(self) -> tuple[str, Statement]:
         item, account, worth = self._dice.randrange(ITEMS), self._account(), self._dice.randint(1, 9)
         name = f"n{self._dice.randrange(NAMES)}"
-        key = ("item", "item_name", name)
+        find = Lookup("SELECT id FROM ware WHERE name = ?1", Search("ware", _COLUMNS, ("name",), (0,), is_unique=True))
 
-        def run(transaction: DistributedTransaction, effects: Effects) -> None:
+        def run(transaction: Transaction, effects: Effects) -> None:
             home = item % self._shards
             with _Statement(transaction):
-                transaction.writer(home).claim([key])
                 for shard in range(self._shards):
-                    find = "SELECT 1 FROM item WHERE name = ?1"
-                    if shard != home and transaction.writer(shard).finds([key], find, (name,), inline=False):
+                    if transaction.writer(shard).finds(find, (name,), [("name", name)], inline=False):
                         raise Refused
-                transaction.writer(home).write("INSERT INTO item VALUES (?1, ?2, ?3)", (item, name, worth))
+                transaction.writer(home).write("INSERT INTO ware VALUES (?1, ?2, ?3)", (item, name, worth))
                 self._add(transaction, effects, account, -worth)
             effects.items[item] = next(self._ticks), (name, worth)
 
@@ -332,12 +313,10 @@ class Client:
     def _sell(self) -> tuple[str, Statement]:
         item, account = self._dice.randrange(ITEMS), self._account()
 
-        def run(transaction: DistributedTransaction, effects: Effects) -> None:
+        def run(transaction: Transaction, effects: Effects) -> None:
             with _Statement(transaction):
-                writer = transaction.writer(item % self._shards)
-                writer.branch.lock()
-                match = MatchCheck("SELECT rowid FROM item WHERE id = ?1", (item,), "item")
-                written = writer.write("DELETE FROM item WHERE id = ?1 RETURNING worth", (item,), match=match)
+                delete = by_id("ware", "DELETE FROM ware WHERE id = ?1 RETURNING worth")
+                written = _write(transaction, item % self._shards, delete, item)
                 if written.rows:
                     self._add(transaction, effects, account, _int(written.rows[0][0]))
                     effects.items[item] = next(self._ticks), None
@@ -347,12 +326,10 @@ class Client:
     def _top_up(self) -> tuple[str, Statement]:
         item, account, more = self._dice.randrange(ITEMS), self._account(), self._dice.randint(1, 9)
 
-        def run(transaction: DistributedTransaction, effects: Effects) -> None:
+        def run(transaction: Transaction, effects: Effects) -> None:
             with _Statement(transaction):
-                writer = transaction.writer(item % self._shards)
-                writer.branch.lock()
-                sql = "INSERT INTO item VALUES (?1, NULL, ?2) ON CONFLICT (id) DO UPDATE SET worth = worth + ?2 RETURNING name, worth"
-                (row,) = writer.write(sql, (item, more)).rows
+                sql = "INSERT INTO ware VALUES (?1, NULL, ?2) ON CONFLICT (id) DO UPDATE SET worth = worth + ?2 RETURNING name, worth"
+                (row,) = _write(transaction, item % self._shards, by_id("ware", sql), item, more).rows
                 self._add(transaction, effects, account, -more)
             effects.items[item] = next(self._ticks), (row[0], _int(row[1]))  # type: ignore[assignment]
 
@@ -361,10 +338,8 @@ class Client:
     def _count_up(self) -> tuple[str, Statement]:
         shard, top = self._dice.randrange(self._shards), next(self._ticks)
 
-        def run(transaction: DistributedTransaction, effects: Effects) -> None:
-            writer = transaction.writer(shard)
-            writer.branch.lock()
-            writer.write("UPDATE counter SET top = max(top, ?1)", (top,))
+        def run(transaction: Transaction, effects: Effects) -> None:
+            _write(transaction, shard, whole("counter", "UPDATE counter SET top = max(top, ?1)"), top)
             effects.tops[shard] = max(top, effects.tops.get(shard, 0))
 
         return f"counter of shard {shard} to {top}", run
@@ -372,41 +347,55 @@ class Client:
     def _lock(self) -> tuple[str, Statement]:
         account, shared = self._account(), self._dice.random() < 0.5
 
-        def run(transaction: DistributedTransaction, effects: Effects) -> None:
+        def run(transaction: Transaction, effects: Effects) -> None:
             sql, low = "SELECT rowid FROM account WHERE id = ?1", (account,)
             writer = transaction.writer(account % self._shards)
             match = MatchCheck(sql, low, "account")
-            reads = [TableAccess("account", account, account)]
-            writer.lock_query(sql, low, reads, match=match, inline=False, shared=shared).close()
+            writer.lock_query(by_id("account", sql), low, match=match, inline=False, shared=shared).close()
 
         return f"account {account} is locked{' shared' if shared else ''}", run
 
     def _look(self) -> tuple[str, Statement]:
-        def run(transaction: DistributedTransaction, effects: Effects) -> None:
-            if not transaction.reads_latest:
-                branches: Callable[[int], Statements] = transaction.reader
-            elif transaction.has_written:
-                transaction.lock()
-                branches = transaction.writer
-            else:
-                return
-            total = sum(read(branches(shard), SUM)[0][0] for shard in range(self._shards))
-            self._check_sum(f"{self.record.number} at {self._isolation.name}", total)
+        def run(transaction: Transaction, effects: Effects) -> None:
+            # Its own writes are to the latest rows, which a snapshot's other rows need not match.
+            if self._isolation is Isolation.SERIALIZABLE or not (transaction.reads_latest or transaction.has_written):
+                self._check_sum(f"{self.record.number} at {self._isolation.name}", total_of(transaction, self._shards))
 
         return "adds all up", run
 
-    def _mark(self, transaction: DistributedTransaction, effects: Effects) -> None:
+    def _mark(self, transaction: Transaction, effects: Effects) -> None:
         with _Statement(transaction):
             for shard in effects.shards(self._shards):
                 transaction.writer(shard).write("INSERT INTO mark VALUES (?1)", (self.record.number,))
         self.record.shards = effects.shards(self._shards)
 
-    def _commit_it(self, transaction: DistributedTransaction, effects: Effects) -> None:
-        ticket = transaction.commit()
+    def _commit_it(self, transaction: Transaction, effects: Effects) -> None:
         self.record.fate = Fate.COMMITTING
-        self._commit = self._awaited = ticket
+        self._commit = self._awaited = transaction.commit()
 
-    def _roll_back(self, transaction: DistributedTransaction, effects: Effects) -> None:
+    def _prepare(self, transaction: Transaction, effects: Effects) -> None:
+        self.record.fate = Fate.UNKNOWN
+        self._prepared = prepare(transaction, f"x{self.record.number}")
+        self._stop_if_crashed()
+        self.record.fate = Fate.PREPARED
+
+    def _end_prepared(self, held: Prepared) -> None:
+        commits, self.record.fate = self._dice.random() < 0.7, Fate.UNKNOWN
+        self._say(f"{self.record.number}: XA {'COMMIT' if commits else 'ROLLBACK'}")
+        try:
+            held.commit().wait() if commits else held.rollback()
+        except SqlError as problem:
+            self._stop_if_crashed()
+            if problem.errno == _UNSURE:
+                return self._over(Fate.UNKNOWN)
+            if problem.errno not in _EXPECTED or not held.is_held:
+                raise Torn(f"{self.record.number} is no longer prepared: {problem}") from problem
+            self.record.fate = Fate.PREPARED
+            return None
+        self._stop_if_crashed()
+        return self._over(Fate.PRESENT if commits else Fate.ABSENT)
+
+    def _roll_back(self, transaction: Transaction, effects: Effects) -> None:
         transaction.rollback()
         self._over(Fate.ABSENT)
 
@@ -414,7 +403,7 @@ class Client:
 class _Statement:
     """Several writes that are one statement."""
 
-    def __init__(self, transaction: DistributedTransaction) -> None:
+    def __init__(self, transaction: Transaction) -> None:
         self.transaction = transaction
 
     def __enter__(self) -> None:
@@ -424,12 +413,21 @@ class _Statement:
         self.transaction.end_statement(keep=failed is None)
 
 
-def read(writer: Statements, sql: str, params: Params = ()) -> list[Any]:
-    rows = writer.query(sql, params, _ALL, inline=False)
-    try:
-        return list(rows)
-    finally:
-        rows.close()
+def by_id(table: str, sql: str) -> Lookup:
+    return Lookup(sql, Search(table, _COLUMNS, ("id",), (0,), is_unique=True))
+
+
+def whole(table: str, sql: str) -> Lookup:
+    return Lookup(sql, Search(table, _COLUMNS))
+
+
+def _write(transaction: Transaction, shard: int, statement: Lookup, *params: int) -> Written:
+    return transaction.writer(shard).write(statement.sql, params, reads=statement)
+
+
+def total_of(transaction: Transaction, shards: int) -> int:
+    sums = whole("account", "SELECT SUM(amount) FROM account"), whole("ware", "SELECT COALESCE(SUM(worth), 0) FROM ware")
+    return sum(_int(next(transaction.reader(shard).query(each, (), inline=False))[0]) for shard in range(shards) for each in sums)
 
 
 def _int(value: object) -> int:

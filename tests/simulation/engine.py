@@ -1,48 +1,48 @@
-"""Deterministic single-threaded simulation of cross-shard transactions on the real engine.
+"""Deterministic single-threaded simulation of the transaction engine, on several shards.
 
-The seed decides whether a client, the committer, a sync or a checkpoint runs next, and when the process is killed or the
-machine loses power.  The product's shards, coordinator, committer and transactions run on real files.  After each crash the
-database is reopened: acknowledged transactions must be present, the others atomic, and no lock may remain.
+The seed decides whether a client, a sync, the applier or a checkpoint runs next, when the disk is full or fails, and when the
+process is killed or the machine loses power.  The product's engine runs on real files.  After each crash the database is
+reopened: acknowledged transactions must be present, prepared ones still prepared, the others atomic, and no lock may remain.
 """
 
 from __future__ import annotations
 
-import gc
+import errno
 import logging
+import os
 import random
 import shutil
 import tempfile
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
-from functools import cache
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from functools import cache, partial
 from itertools import count
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
-import apsw
-from fauna.shard.deadlocks import WaitGraph
-from fauna.txn.committer import Committer
-from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
-
-from fauna.catalog.slot_map import SlotMap
 from fauna.chain.encoding import decode_header
 from fauna.clock import HybridClock
-from fauna.shard.commit_gate import CommitGate
-from fauna.shard.data_directory import DataDirectory
+from fauna.errors import SqlError
+from fauna.shard.data_directory import COMMIT_LOG, DataDirectory
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, TransactionOptions
-from fauna.shard.sqlite.connection import Handle
+from fauna.shard.shard import Isolation, TransactionOptions, locked
 from fauna.shard.sqlite.settings import EngineSettings
-from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
-from fauna.txn.decision_log.log import FILE_NAME, LocalCoordinator
-from tests.simulation.clients import ACCOUNTS, ITEMS, START_AMOUNT, SUM, Client, Fate, Record, Torn, read
+from fauna.shard.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.transactions import prepared
+from fauna.shard.sqlite.transactions.commit_log import CommitLog
+from fauna.shard.sqlite.transactions.engine import Engine
+from fauna.shard.sqlite.transactions.transaction import Transaction
+from fauna.shard.sqlite.writer import ShardFile
+from tests.simulation.clients import ACCOUNTS, ITEMS, START_AMOUNT, Client, Fate, Record, Torn, total_of
 from tests.simulation.disk import Crash, Disk
 
 _SCHEMA = """
 CREATE TABLE account (id INTEGER PRIMARY KEY, amount INTEGER NOT NULL);
-CREATE TABLE item (id INTEGER PRIMARY KEY, name TEXT, worth INTEGER NOT NULL);
-CREATE UNIQUE INDEX item_name ON item (name);
+CREATE TABLE ware (id INTEGER PRIMARY KEY, name TEXT, worth INTEGER NOT NULL);
+CREATE UNIQUE INDEX ware_name ON ware (name);
 CREATE TABLE mark (id INTEGER PRIMARY KEY);
+CREATE TABLE note (id INTEGER PRIMARY KEY);
 CREATE TABLE counter (id INTEGER PRIMARY KEY, top INTEGER NOT NULL);
 INSERT INTO counter VALUES (1, 0);
 """
@@ -58,18 +58,37 @@ class Story(logging.Handler):
     def __init__(self) -> None:
         super().__init__()
         self.lines: list[str] = []
-        self.faults: list[str] = []
-        self.half_visible = False  # a known limit: a shard failed when it was to show what is decided
 
     def say(self, text: str) -> None:
         self.lines.append(text)
 
     def emit(self, record: logging.LogRecord) -> None:
         self.say(f"log: {self.format(record)}")
-        self.half_visible |= "not visible on all shards" in record.msg
-        fault = record.exc_info[1] if record.exc_info else None
-        if isinstance(fault, AssertionError):
-            self.faults.append(str(fault))
+
+
+class Syncs:
+    """Stands in for `native.Syncs`, which syncs the commit log."""
+
+    def __init__(self, disk: Disk, descriptor: int) -> None:
+        self._disk = disk
+        self.synced = self.problem = 0
+
+    def is_over(self, number: int) -> bool:
+        return number <= self.synced or bool(self.problem)
+
+    def wait(self, number: int, latest: int, timeout_s: float | None) -> bool:
+        try:
+            self._disk.sync(COMMIT_LOG)
+            self.synced = latest
+        except OSError:
+            self.fail()
+        return True
+
+    def fail(self) -> None:
+        self.problem = errno.EIO
+
+    def close(self) -> None:
+        pass
 
 
 @cache
@@ -77,12 +96,11 @@ def _template(shards: int) -> Path:
     path = Path(tempfile.mkdtemp(prefix="fauna-simulation-", dir=_MEMORY if _MEMORY.is_dir() else None))
     directory = DataDirectory(path)
     for number in range(shards):
-        shard = SqliteShard(directory, number, settings=EngineSettings(page_size=_PAGE), threads=False)
-        shard.writer.handle.connection.execute(_SCHEMA)
+        shard = SqliteShard(directory, number, settings=EngineSettings(page_size=_PAGE))
+        shard.file.handle.connection.execute(_SCHEMA)
         rows = [(shards * each + number, START_AMOUNT) for each in range(ACCOUNTS)]
-        shard.writer.handle.connection.executemany("INSERT INTO account VALUES (?, ?)", rows)
+        shard.file.handle.connection.executemany("INSERT INTO account VALUES (?, ?)", rows)
         shard.close()
-    LocalCoordinator(path, threads=False).close()
     directory.close()
     return path
 
@@ -99,84 +117,80 @@ class World:
         self.story = Story()
         self.number_of_shards = dice.randint(2, 4)
         self.disk = Disk(root, _template(self.number_of_shards), dice, self.story.say)
-        self.settings = EngineSettings(
-            page_size=_PAGE, write_set_rows_max=dice.choice([3, 64]), untracked=frozenset({"counter"})
-        )  # fmt: skip
-        self.slots = SlotMap.even(self.number_of_shards)  # rows stay where they are
+        self.settings = EngineSettings(page_size=_PAGE, unsealed=frozenset({"counter"}), chain=dice.random() < 0.8)
         self.books: list[Record] = []
         self.ticks = count(1)
         self.clients: list[Client] = []
-        self.connections: list[apsw.Connection] = []
-        self.mishaps = dice.random() < 0.15  # syncs fail
-        self.failed = False  # one has, in this life, or a COMMIT
-        self.lagged = False  # a shard has gone on without what was decided
-        self.disk_full = False  # for the next COMMIT
+        self.opened = ExitStack()
+        self.mishaps = dice.random() < 0.3  # the disk is full, or syncs fail
+        self.failed = False  # a sync fails in this life
+        self.disk_full = False  # for the next write to the commit log
+
+    @contextmanager
+    def on_the_disk(self) -> Iterator[None]:
+        """Make the engine's writes and syncs known to the disk, and its limits small."""
+        disk, write, commit = self.disk, CommitLog._write, ShardFile._commit
+
+        def writing(log: CommitLog, data: bytes, offset: int) -> int:
+            if self.disk_full:
+                self.disk_full = False
+                write(log, data[: len(data) // 2], offset)
+                raise OSError(errno.ENOSPC, "No space left on device")
+            end = write(log, data, offset)
+            disk.point("after a write to the commit log")
+            return end
+
+        def committing(file: ShardFile) -> None:
+            commit(file)
+            if file._is_durable:
+                disk.synced(f"{file._shard.path.name}-wal")  # by SQLite
+            disk.point(f"after a COMMIT in {file._shard.path.name}")
+
+        replaced = {
+            "transactions.commit_log.CommitLog._write": writing,
+            "transactions.commit_log._GROWTH_BYTES": (_PAGE, _PAGE),
+            "transactions.engine._LOG_BYTES_MAX": self.dice.choice([500, 5_000, 1 << 20]),
+            "transactions.changes.ROWS_IN_MEMORY": self.dice.choice([3, 1_000]),
+            "transactions.snapshots._BYTES_MAX": self.dice.choice([1_000, 1 << 20]),
+            "wal.group_commit.Syncs": partial(Syncs, disk),
+            "writer.ShardFile._commit": committing,
+            "writer.sync_data": lambda descriptor: disk.sync(Path(os.readlink(f"/proc/self/fd/{descriptor}")).name),
+        }
+        with ExitStack() as patches:
+            for name, new in replaced.items():
+                patches.enter_context(patch(f"fauna.shard.sqlite.{name}", new))
+            yield
 
     # ── a life of the database ──
 
     def open(self) -> None:
-        """Open the database as an instance does.  This may also raise Crash."""
-        disk, path = self.disk, self.disk.path
-        self.lagged = self.lagged or self.story.half_visible
-        self.failed = self.disk_full = self.story.half_visible = False
-        self.directory = DataDirectory(path)
-        self.graph, self.clock = WaitGraph(), HybridClock()
-        self.shards: list[SqliteShard] = []
-        for number in range(self.number_of_shards):
-            file = self.directory.shard_file(number).name
-            self.shards.append(
-                SqliteShard(
-                    self.directory, number, callbacks=Callbacks(self._watch_commits(file)), settings=self.settings,
-                    sync=disk.sync(f"{file}-wal"), node=InstanceParts(self.graph, self.clock), threads=False,
-                )
-            )  # fmt: skip
-        self.fence_state = CommitGate()
-        self.coordinator = LocalCoordinator(path, sync=disk.sync(f"{FILE_NAME}-wal"), threads=False)
-        coordinators = self.coordinator._file._connection
-        self.connections.append(coordinators)
-        self._watch_commits(FILE_NAME)(coordinators)
-        self.committer = Committer(self.coordinator, self.fence_state, self.clock, threads=False)
-        self.committer._start = f"{disk.lives:04}"
-        self.committer.recover(self.shards)
+        """Open the database as an instance does, and end the prepared transactions.  This may also raise Crash."""
+        self.failed = self.disk_full = False
+        directory = DataDirectory(self.disk.path)
+        self.opened.callback(directory.close)
+        self.engine = engine = Engine(directory.path, HybridClock(), threads=False)
+        self.opened.callback(engine.close)
+        engine._names = map(f"fauna-{self.disk.lives}-{{}}".format, count())
+        self.shards = [SqliteShard(directory, n, settings=self.settings, engine=engine) for n in range(self.number_of_shards)]
+        self.disk.stop_if_crashed()
+        for gtrid, held in prepared.find(engine).items():
+            record, commits = self.books[int(gtrid[1:])], self.dice.random() < 0.5
+            if record.fate not in (Fate.PREPARED, Fate.UNKNOWN):
+                raise Torn(f"{record.number} is {record.fate.name.lower()}, and prepared")
+            record.fate = Fate.UNKNOWN
+            held.commit().wait() if commits else held.rollback()
+            self.disk.stop_if_crashed()
+            record.fate = Fate.PRESENT if commits else Fate.ABSENT
         self.clients = [
-            Client(number, self.number_of_shards, self.dice, self.story.say, self.ticks, self._begin, self._check_sum, self.books)
+            Client(
+                number, self.number_of_shards, self.dice, self.story.say, self.ticks, self._begin, self._check_sum, self.books,
+                self.disk.stop_if_crashed,
+            )
             for number in range(self.dice.randint(2, 5))
-        ]
+        ]  # fmt: skip
 
-    def _watch_commits(self, file: str) -> Callable[[apsw.Connection], None]:
-        def committing() -> bool:
-            self.disk.point(f"before a COMMIT in {file}")
-            if self.disk_full:
-                self.disk_full = False
-                self.story.say(f"the disk is full for a COMMIT in {file}")
-                raise apsw.FullError("database or disk is full")
-            return False
-
-        def configure(connection: apsw.Connection) -> None:
-            self.connections.append(connection)
-            connection.set_commit_hook(committing)
-
-        return configure
-
-    def _begin(self, isolation: Isolation, lock_wait_timeout_s: float, watch: Watch) -> DistributedTransaction:
-        parts = SharedParts(lambda: self.shards, self.fence_state, self.committer, self.clock, lambda: self.slots)
-        return DistributedTransaction(parts, TransactionOptions(isolation, lock_wait_timeout_s=lock_wait_timeout_s, watch=watch))
-
-    def drop(self) -> None:
-        """The process is gone: nothing is finished or told."""
-        for shard in getattr(self, "shards", []):
-            self.connections.append(shard._checkpointer._connection)
-            shard.writer.close()
-        if hasattr(self, "coordinator") and self.coordinator._file._rows is not None:
-            self.coordinator._file._rows.close()
-        # Whoever had one in hand, and may not be garbage yet: what C has prepared goes before its connection.
-        for handle in [each for each in gc.get_objects() if isinstance(each, Handle)]:
-            handle.close()
-        self.clients, self.shards = [], []
-        for connection in self.connections:
-            connection.close(True)
-        self.connections.clear()
-        self.disk.close()
+    def _begin(self, isolation: Isolation, lock_wait_timeout_s: float, watch: Watch) -> Transaction:
+        return self.engine.begin(TransactionOptions(isolation, False, lock_wait_timeout_s, watch, checks_writes=lambda: True))
 
     # ── what can happen ──
 
@@ -195,79 +209,80 @@ class World:
             choices = [(self._add_up, 1)]
         elif chance < 0.03:
             choices = [(self.dice.choice(self.clients).leave, 1)]
-        elif chance < 0.04:
+        elif chance < 0.05:
             choices = [(self._checkpoint, 1)]
-        elif self.mishaps and chance < 0.045:
+        elif chance < 0.07:
+            choices = [(self._write_the_file, 1)]
+        elif chance < 0.12:
+            choices = [(self.dice.choice([self.engine.maintain, self.dice.choice(self.shards).file.catch_up]), 1)]
+        elif self.mishaps and chance < 0.14:
             choices = [(self._fail, 1)]
-        self.disk.point("between two actions", 1.0)
-        self.dice.choices([act for act, _ in choices], [weight for _, weight in choices])[0]()
-        if self.story.faults:
-            raise Torn(f"in the committer: {self.story.faults[0]}")
+        self._do(self.dice.choices([act for act, _ in choices], [weight for _, weight in choices])[0])
         return True
+
+    def _do(self, act: Callable[[], object]) -> None:
+        self.disk.point("between two actions", 1.0)
+        self.disk.stop_if_crashed()
+        act()
+        self.disk.stop_if_crashed()
 
     def _background(self) -> list[tuple[Callable[[], object], int]]:
         """Return the background activities that a participant is waiting for."""
-        choices: list[tuple[Callable[[], object], int]] = []
-        if not self.committer._work.empty():
-            choices.append((self.committer.work, 8))
-        choices += [(shard._group.sync, 2) for shard in self.shards if shard._group.is_behind]
-        if self.coordinator._decisions._waiting:
-            choices.append((self.coordinator.write_decisions, 3))
-        return choices
+        return [(self.engine.sync_log, 4)] if self.engine._pending else []
 
     def _checkpoint(self) -> None:
-        number = self.dice.randrange(self.number_of_shards)
-        shard = self.shards[number]
-        self.story.say(f"checkpoint of shard {number}")
-        self.disk.checkpoint(shard.path.name, shard._checkpointer.checkpoint)
+        shard = self.dice.choice(self.shards)
+        self.story.say(f"checkpoint of shard {shard.number}")
+        with shard.without_views():
+            self.disk.checkpoint(shard.path.name, shard._checkpointer.checkpoint)
+
+    def _write_the_file(self) -> None:
+        """Commit without the log, as DDL does."""
+        shard = self.dice.choice(self.shards)
+        self.books.append(record := Record(len(self.books), shards=[shard.number], fate=Fate.UNKNOWN))
+        self.story.say(f"{record.number} writes the file of shard {shard.number}")
+        try:
+            transaction = locked(shard, is_durable=not self.settings.chain or self.dice.random() < 0.5)
+            transaction.statements.write("INSERT INTO note VALUES (?1)", (record.number,))
+            ticket = transaction.commit()
+            if self.dice.random() < 0.5:
+                ticket.wait()
+                self.disk.stop_if_crashed()
+                record.fate = Fate.PRESENT
+        except SqlError:
+            if not self.failed:
+                raise
 
     def _fail(self) -> None:
-        logs = [f"{shard.path.name}-wal" for shard in self.shards] + [f"{FILE_NAME}-wal"]
-        log = self.dice.choice(logs)
-        self.failed = True
-        if self.dice.random() < 0.6:
+        log = self.dice.choice([COMMIT_LOG, f"{self.dice.choice(self.shards).path.name}-wal"])
+        if self.dice.random() < 0.7:
             self.disk_full = True
         else:
             self.story.say(f"from now on {log} cannot be synced")
+            self.failed = True
             self.disk.failing.add(log)
 
     def _add_up(self) -> None:
         """A reader comes by: it sees all of a commit or nothing of it."""
         reader = self._begin(Isolation.REPEATABLE_READ, 0.0, Watch())
-        total = sum(read(reader.reader(shard), SUM)[0][0] for shard in range(self.number_of_shards))
+        total = total_of(reader, self.number_of_shards)
         reader.rollback()
         self._check_sum("a reader", total)
 
     def _check_sum(self, who: str, total: int) -> None:
-        if total != START_AMOUNT * ACCOUNTS * self.number_of_shards and not self.story.half_visible:
+        if total != START_AMOUNT * ACCOUNTS * self.number_of_shards:
             raise Torn(f"{who} sees {total}")
 
     def quiet(self) -> None:
         """Finish all open work without starting more, and check that no lock remains."""
         self._end_what_goes_on()
         unfinished = [client.number for client in self.clients if not client.is_idle]
-        if self.failed:
-            self._end_after_failure()
-        elif unfinished:
-            self._say_who_waits()
-            raise Torn(f"clients {unfinished} wait for ever")
-        else:
+        if not self.failed:  # otherwise a prepared transaction may keep its locks until the next start
+            if unfinished:
+                raise Torn(f"clients {unfinished} wait for ever")
             self.check_nothing_is_held()
-
-    def _say_who_waits(self) -> None:
-        names: dict[object, object] = {client.transaction: client.record.number for client in self.clients}
-        for shard in self.shards:
-            queue, file = self._named(names, shard.queue._waiting), shard.path.name
-            self.story.say(f"{file}: {names.get(shard.queue._holder, shard.queue._holder)} has the write lock, {queue} wait")
-            for key, lock in shard.row_locks._locks.items():
-                if lock.waiting:
-                    owners = [names.get(owner, owner) for owner in lock.owners]
-                    how = "exclusively" if lock.exclusive else "shared"
-                    self.story.say(f"{file}: {owners} have {key} {how}, {self._named(names, lock.waiting)} wait")
-
-    @staticmethod
-    def _named(names: dict[object, object], tickets: Iterable[Any]) -> list[object]:
-        return [names.get(ticket.owner, ticket.owner) for ticket in tickets if ticket.is_waiting]
+        if any(client.commits for client in self.clients):
+            raise Torn("a client waits for ever for what became of its commit")
 
     def _end_what_goes_on(self) -> None:
         for _ in range(_QUIET_STEPS):
@@ -275,51 +290,32 @@ class World:
             background = [act for act, _ in self._background()]
             if not choices and not background:
                 return
-            self.disk.point("between two actions", 1.0)
-            self.dice.choice([*choices, *background])()
-            if self.story.faults:
-                raise Torn(f"in the committer: {self.story.faults[0]}")
+            self._do(self.dice.choice([*choices, *background]))
         raise Torn("it does not become quiet")
-
-    def _end_after_failure(self) -> None:
-        """End all work after a failure.  Only a decided transaction may keep its locks, until the next start."""
-        while waiting := [client for client in self.clients if client.waits_for_lock]:
-            waiting[0].leave()
-            self._end_what_goes_on()
-        for shard in self.shards:
-            keeps = any(branch.keeps_lock for branch in shard.prepared._branches.values())
-            if shard.queue.held and not keeps and not shard._group.failed:
-                raise Torn(f"the write lock of {shard.path.name} is held after the sync of another file failed")
-        if any(client.commits for client in self.clients):
-            locked = any(branch.keeps_lock for shard in self.shards for branch in shard.prepared._branches.values())
-            if not locked:
-                raise Torn("a client waits for ever for what became of its commit")
 
     # ── what must be ──
 
     def check_nothing_is_held(self) -> None:
-        for shard in self.shards:
-            name, locks = shard.path.name, shard.row_locks
-            left = {
-                "write lock": shard.queue.held,
-                "queue": shard.queue.waiting,
-                "row locks": locks._locks,
-                "owners": {owner: owned.tables for owner, owned in locks._owned.items() if owned.tables},
-                "barred tables": locks._barred,
-                "prepared": shard.prepared.gtrids(),
-                "snapshots": shard.recent_commits.open_snapshots,
-                "prepared rows": shard._inline_reader.connection.execute("SELECT gtrid FROM fauna_prepared").fetchall(),
-            }
-            for what, found in left.items():
-                if found:
-                    raise Torn(f"{name}: {what} left: {found}")
-        if self.graph._waits:
-            raise Torn(f"somebody waits still: {self.graph._waits}")
-        if self.coordinator.decisions():
-            raise Torn(f"decisions are left: {self.coordinator.decisions()}")
+        left = {
+            "transactions": self.engine.open,
+            "snapshots": self.engine.snapshots,
+            "remembered commits": self.engine.recent.commits or self.engine.recent._archives,
+            "locks": [table.name for shard in self.shards for table in shard.tables.values() if table.users],
+            "prepared rows": self._query(0, "SELECT gtrid FROM fauna_prepared"),
+        }
+        for what, found in left.items():
+            if found:
+                raise Torn(f"{what} left: {found}")
+
+    def _query(self, shard: int, sql: str) -> list[Any]:
+        return list(self.shards[shard].autocommit_query(sql, (), inline=False))
 
     def check(self, *, last: bool = False) -> None:
         """Check after a start that the balances are right, no lock is held and every row can be written."""
+        with self._no_crash():
+            self._check(last)
+
+    def _check(self, last: bool) -> None:
         self._check_times()
         shards = self.number_of_shards
         rows = [self._rows(number) for number in range(shards)]
@@ -348,12 +344,12 @@ class World:
             self._write_everything()
 
     def _rows(self, shard: int) -> dict[str, Any]:
-        connection = self.shards[shard]._inline_reader.connection
+        query = partial(self._query, shard)
         return {
-            "account": dict(connection.execute("SELECT id, amount FROM account")),
-            "item": {item: (name, worth) for item, name, worth in connection.execute("SELECT id, name, worth FROM item")},
-            "counter": dict(connection.execute("SELECT id, top FROM counter")),
-            "mark": {number for (number,) in connection.execute("SELECT id FROM mark")},
+            "account": dict(query("SELECT id, amount FROM account")),
+            "item": {item: (name, worth) for item, name, worth in query("SELECT id, name, worth FROM ware")},
+            "counter": dict(query("SELECT id, top FROM counter")),
+            "mark": {number for (number,) in query("SELECT id FROM mark UNION SELECT id FROM note")},
         }
 
     @staticmethod
@@ -362,19 +358,21 @@ class World:
             raise Torn(f"{what}: {found}, not {expected}")
 
     def _check_times(self) -> None:
-        """A transaction is of one moment on all of its shards, unless one of them could not follow the others."""
+        """A transaction is of one moment on all of its shards."""
         times: dict[str, set[int]] = {}
         for shard in self.shards:
-            for gtrid, header in shard._inline_reader.connection.execute(_TRANSACTIONS):
+            for gtrid, header in self._query(shard.number, _TRANSACTIONS):
                 times.setdefault(gtrid, set()).add(decode_header(header).time_us)
         apart = sorted(gtrid for gtrid, found in times.items() if len(found) > 1)
-        if apart and not self.lagged:
+        if apart:
             raise Torn(f"{apart} are at several times")
 
     def _settle(self, record: Record, there: list[bool]) -> None:
         """Determine a transaction's outcome, which must not change afterwards."""
         if any(there) and not all(there):
             raise Torn(f"{record.number} is there in part: {dict(zip(record.shards, there, strict=True))}")
+        if record.fate is Fate.PREPARED:
+            raise Torn(f"{record.number} was prepared, and is gone")
         if record.fate is Fate.RUNNING:
             record.fate = Fate.ABSENT
         if record.fate in (Fate.COMMITTING, Fate.UNKNOWN):
@@ -387,23 +385,17 @@ class World:
 
     def _write_everything(self) -> None:
         """Every row can be written, in one transaction, without a wait."""
-        with self._no_crash():
-            transaction = self._begin(Isolation.REPEATABLE_READ, 0.0, Watch())
-            for number in range(self.number_of_shards):
-                writer = transaction.writer(number)
-                writer.write("UPDATE account SET amount = amount", ())
-                writer.write("UPDATE item SET worth = worth", ())
-                writer.write("UPDATE counter SET top = top", ())
-                for item in range(ITEMS, ITEMS + 3):
-                    writer.write("INSERT INTO item VALUES (?1, ?2, 0)", (item, f"n{item}"))
-                    writer.write("DELETE FROM item WHERE id = ?1", (item,))
-            ticket = transaction.commit()
-            while background := self._background():
-                background[0][0]()
-            if not ticket.done():
-                raise Torn("a commit after the start does not end")
-            ticket.check()
-            self.check_nothing_is_held()
+        transaction = self._begin(Isolation.REPEATABLE_READ, 0.0, Watch())
+        for number in range(self.number_of_shards):
+            writer = transaction.writer(number)
+            writer.write("UPDATE account SET amount = amount", ())
+            writer.write("UPDATE ware SET worth = worth", ())
+            writer.write("UPDATE counter SET top = top", ())
+            for item in range(ITEMS, ITEMS + 3):
+                writer.write("INSERT INTO ware VALUES (?1, ?2, 0)", (item, f"n{item}"))
+                writer.write("DELETE FROM ware WHERE id = ?1", (item,))
+        transaction.commit().wait()
+        self.check_nothing_is_held()
 
     @contextmanager
     def _no_crash(self) -> Iterator[None]:
@@ -418,7 +410,7 @@ def _of(rows: dict[int, Any], shard: int, shards: int) -> dict[int, Any]:
     return {key: value for key, value in rows.items() if key % shards == shard}
 
 
-def _live(world: World, crash_at_the_end: bool) -> None:
+def _live(world: World) -> None:
     """Run from one start to the next crash."""
     try:
         world.open()
@@ -427,8 +419,9 @@ def _live(world: World, crash_at_the_end: bool) -> None:
             if not world.step():
                 break
         world.quiet()
-        if crash_at_the_end:
-            world.disk.crash()
+        if world.dice.random() < 0.3:
+            world.opened.close()
+        world.disk.crash()
     except Crash:
         pass
 
@@ -436,17 +429,18 @@ def _live(world: World, crash_at_the_end: bool) -> None:
 def simulate(seed: int) -> list[str]:
     """Some lives of one database, the last of which ends in peace.  Its story; raises Torn with it."""
     with tempfile.TemporaryDirectory(prefix="fauna-simulation-", dir=_MEMORY if _MEMORY.is_dir() else None) as root:
-        gc.freeze()  # so that looking for what a life has left is quick
         world = World(seed, Path(root))
         story = world.story
         logger = logging.getLogger("fauna")
         propagates, logger.propagate = logger.propagate, False
         logger.addHandler(story)
+        patched = ExitStack()
+        patched.enter_context(world.on_the_disk())
         try:
             for _ in range(world.dice.randint(1, 4)):
                 world.disk.chance = world.dice.choice([0.0, 0.003, 0.01, 0.02, 0.04])
-                _live(world, crash_at_the_end=True)
-                world.drop()
+                _live(world)
+                world.opened.close()
                 world.disk.start_again()
             world.disk.chance = 0.0
             world.open()
@@ -457,6 +451,6 @@ def simulate(seed: int) -> list[str]:
         finally:
             logger.removeHandler(story)
             logger.propagate = propagates
-            world.drop()
-            gc.unfreeze()
+            with patched:
+                world.opened.close()
     return story.lines

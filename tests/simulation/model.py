@@ -5,9 +5,9 @@ from __future__ import annotations
 import random
 from dataclasses import dataclass, field
 
-from fauna.coordinator.protocol import Decision, Verdict
 from fauna.errors import error
 from fauna.txn import two_phase as tp
+from fauna.txn.two_phase import Decision, Verdict
 
 SHARDS = 4
 REASON = error("LOCK_DEADLOCK")

@@ -8,9 +8,11 @@ from pathlib import Path
 
 import pytest
 
+from fauna.clock import HybridClock
+from fauna.errors import StartError
 from fauna.shard.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.transactions.engine import Engine
 from fauna.txn import two_phase
-from fauna.txn.committer import Committer
 from tests.extent import extent
 from tests.simulation import engine
 from tests.simulation.disk import Crash, Disk
@@ -52,21 +54,13 @@ def test_a_protocol_that_answers_before_the_decision_is_found_out(monkeypatch: p
     assert "replay: python -m tests.simulation --seed" in caught.value.__notes__[0]
 
 
-@pytest.mark.long
-def test_so_it_is_on_the_engine(monkeypatch: pytest.MonkeyPatch) -> None:
-    _commit_without_a_record(monkeypatch)
-    with pytest.raises(engine.Torn) as caught:
-        for seed in range(500):
+@pytest.mark.parametrize("forgotten", ["shard.recover", "writer.ShardFile.sync", "transactions.prepared.find"])
+def test_an_engine_that_leaves_out_a_step_is_found_out(monkeypatch: pytest.MonkeyPatch, forgotten: str) -> None:
+    monkeypatch.setattr(f"fauna.shard.sqlite.{forgotten}", lambda *arguments: {})
+    with pytest.raises((engine.Torn, StartError)) as caught:
+        for seed in range(100):
             engine.simulate(seed)
     assert "replay: python -m tests.simulation --engine sqlite --seed" in caught.value.__notes__[0]
-
-
-def test_a_recovery_that_forgets_is_found_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Without recovery, a prepared transaction keeps its rows locked after a start."""
-    monkeypatch.setattr(Committer, "recover", lambda self, shards: None)
-    with pytest.raises(engine.Torn, match="left"):
-        for seed in range(500):
-            engine.simulate(seed)
 
 
 def _commit_without_a_record(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -84,34 +78,33 @@ def _commit_without_a_record(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.fixture
 def disk(tmp_path: Path) -> Disk:
     (tmp_path / "template").mkdir()
-    (tmp_path / "template" / "a.db-wal").write_bytes(b"synced")
+    (tmp_path / "template" / "a.log").write_bytes(b"synced")
     return Disk(tmp_path, tmp_path / "template", random.Random(1), lambda text: None)
 
 
 def test_a_crash_never_takes_what_was_synced_and_leaves_the_rest_or_not(disk: Disk) -> None:
     left = set()
     for _ in range(50):
-        log = disk.path / "a.db-wal"
+        log = disk.path / "a.log"
         log.write_bytes(b"synced, and not")
         with pytest.raises(Crash):
             disk.crash()
         disk.start_again()
-        left.add((disk.path / "a.db-wal").read_bytes())
-        disk._durable["a.db-wal"] = b"synced"
+        left.add((disk.path / "a.log").read_bytes())
+        disk._durable["a.log"] = b"synced"
     assert all(found.startswith(b"synced") for found in left)
-    assert {b"synced", b"synced, and not"} < left
+    assert {b"synced", b"synced, and not"} <= left
 
 
 def test_what_is_synced_stays(disk: Disk) -> None:
     for number in range(20):
-        log = disk.path / "a.db-wal"
+        log = disk.path / "a.log"
         log.write_bytes(b"synced" + b"!" * number)
-        with log.open("rb") as file:
-            disk.sync("a.db-wal")(file.fileno())
+        disk.sync("a.log")
         with pytest.raises(Crash):
             disk.crash()
         disk.start_again()
-        assert (disk.path / "a.db-wal").read_bytes() == b"synced" + b"!" * number
+        assert (disk.path / "a.log").read_bytes() == b"synced" + b"!" * number
 
 
 def test_the_engine_of_the_simulation_has_no_threads(tmp_path: Path) -> None:
@@ -122,7 +115,7 @@ def test_the_engine_of_the_simulation_has_no_threads(tmp_path: Path) -> None:
 
     before = threading.active_count()
     directory = DataDirectory(tmp_path)
-    shard = SqliteShard(directory, threads=False)
+    shard = SqliteShard(directory, engine=Engine(tmp_path, HybridClock(), threads=False))
     assert threading.active_count() == before
-    shard.close()
+    shard.engine.close()
     directory.close()

@@ -32,7 +32,7 @@ LAYERS = """
     follow resharding backup verification changes
     cluster rowstore binlog
     execute
-    txn coordinator upgrade.decision_log
+    txn coordinator upgrade.coordinator_file upgrade.two_phase
     ddl
     sql
     plan
@@ -106,6 +106,7 @@ MAY_IMPORT_IT = {
     "rowstore.statements": "runs statements on those connections and translates their errors",
     "cluster_ledger": "keeps a data node's chain in one shard's file, and verifies that file",
     "cli.doctor": "says whether this version of SQLite can hold a database",
+    "upgrade.two_phase": "finishes the transactions that files of format 2 have as prepared",
     "session.ddl.ddl_context": "writes the text of conversions for ALTER TABLE",
 }
 

@@ -65,6 +65,7 @@ class Shard(Protocol):
     def height(self) -> int: ...
     @property
     def pruning(self) -> Pruning: ...
+    def sync(self) -> None: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -326,6 +327,7 @@ class _BackupRun:
         except OSError as missing:
             raise BackupError(f"cannot copy shard {shard.number}: {missing}") from None
         copy = self._source.directory / f"{COPY_PREFIX}{shard.number}"
+        shard.sync()
         try:
             copy_file(shard.path, copy, configure, partial(self._report_progress, f"copying shard {shard.number}"))
             with closing(connect(copy, flags=apsw.SQLITE_OPEN_READONLY, options="immutable=1")) as connection:

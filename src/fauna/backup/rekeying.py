@@ -24,7 +24,7 @@ from fauna.encryption import directory_key, keyring, private_keys, rekeyed
 from fauna.encryption.directory_key import DirectoryKey
 from fauna.encryption.key_source import KeySource
 from fauna.errors import StartError
-from fauna.execute.engine import configure, open_directory
+from fauna.execute.engine import apply_commit_log, configure, open_directory
 from fauna.operating_system import sync_file
 from fauna.shard.sqlite.copying import rewrite_file
 from fauna.shard.sqlite_files import connect
@@ -48,6 +48,7 @@ def rekey(data: Path, now: KeySource, new: KeySource, on_progress: ProgressCallb
     directory = open_directory(data, now)
     try:
         _remove_left(data)
+        apply_commit_log(directory)  # it has the old key
         _must_have_room(data)
         return _write_all(data, given, on_progress)
     except apsw.Error as failed:

@@ -24,7 +24,7 @@ from fauna.catalog.sqlite.row_versions import CURRENT
 from fauna.directories import remove_database, sync_directory
 from fauna.encryption.key_source import KeySource
 from fauna.errors import FaunaError
-from fauna.execute.engine import configure, open_directory
+from fauna.execute.engine import apply_commit_log, configure, open_directory
 from fauna.operating_system import sync_file
 from fauna.shard.sqlite import copying, full_text
 from fauna.shard.sqlite.columns import read_columns
@@ -63,7 +63,9 @@ class Repaired:
 def repair(data: Path, key: KeySource, watcher: Watcher = unwatched, trust: Trust | None = None) -> Repaired:
     """Repair the shards of a directory that no process has open; raise BackupError, changing nothing, if that is impossible."""
     files = shard_files(data)
-    with closing(open_directory(data, key)):
+    with closing(open_directory(data, key)) as directory:
+        with suppress(FaunaError, apsw.Error):  # then the log stays, and continues the repaired files
+            apply_commit_log(directory)
         before = _verified(data, watcher, Request(shards_only=True))
         findings = [each for each in before.findings if each.source != "history"]
         findings += [each for each in _verified(data, watcher, Request()).findings if each.source == "history"]

@@ -7,11 +7,9 @@ the coordinator.
     addresses.py  `zookeeper://host:port,…/name` and `etcd://…` addresses; access.py: TLS and login
     zookeeper.py  for a cluster: ZooKeeper, through kazoo
     etcd.py       for a cluster: etcd, through its JSON gateway
-
-A standalone server uses `txn.decision_log` instead, which also records the decisions of cross-shard commits.
+    local.py      for a standalone server: a file in its data directory (local_file.py, local_rows.py)
 
 Invariants (tests/compliance/coordinator checks them for every implementation)
-    - A decision that was reported or can be read is durable. The first one written for a gtrid is final.
     - A value's version only increases. Of two writers that saw the same version, one wins.
     - A lease's epoch only increases, even across restarts. Two holders never have the same epoch.
 """

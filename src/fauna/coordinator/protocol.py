@@ -4,44 +4,23 @@ Public methods hold the policy (bounds and checks); the abstract methods with an
 needs only what both ZooKeeper and etcd offer: create if absent, compare-and-set, watches, and keys that expire with their
 holder.
 
-All methods are thread-safe. Writes are durable on return, except for `decide`, which returns a ticket, and `forget`.
+All methods are thread-safe. Writes are durable on return.
 """
 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass
-from enum import Enum
-from typing import Final, Protocol
+from typing import Final
 
 from fauna.errors import FaunaError, SqlError
-from fauna.sqltypes import Ticket
 
 # A ZooKeeper node holds at most 1 MiB, including some overhead.
 VALUE_BYTES_MAX: Final = 1_000_000
 NAME_BYTES_MAX: Final = 255
-GTRID_BYTES_MAX: Final = 511
 LEASE_S_MIN: Final = 0.1
 LEASE_S_MAX: Final = 3600.0
-
-
-class Verdict(Enum):
-    COMMIT = "commit"
-    ABORT = "abort"
-
-
-@dataclass(frozen=True, slots=True)
-class Decision:
-    """The recorded outcome of a cross-shard transaction.
-
-    participants  the shards that must finish before the record may be forgotten
-    writes        the transaction's changes on each of them, if they are stored nowhere else; opaque to the coordinator
-    """
-
-    verdict: Verdict
-    participants: tuple[int, ...]
-    writes: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,20 +62,7 @@ class CoordinatorRefused(FaunaError):
     """A refusal of the user, password or certificate by the coordinator."""
 
 
-class DecisionTicket(Ticket, Protocol):
-    """A ticket that completes when a decision is durable."""
-
-    @property
-    def standing(self) -> Decision:
-        """Return the decision in effect, which may be an earlier one. Valid only after the ticket has succeeded."""
-        ...
-
-
 class Coordinator(ABC):
-    def keeps_writes(self) -> bool:
-        """Return whether a decision may include `writes` now."""
-        return False
-
     # ── values: the topology and other small named values ──
 
     @abstractmethod
@@ -167,36 +133,15 @@ class Coordinator(ABC):
     def leases(self, prefix: str) -> tuple[Lease, ...]:
         """Return the held leases whose names begin with `prefix`, ordered by name."""
 
-    # ── decisions: only a standalone server records them here; a cluster keeps them on its shards ──
-
-    def decide(self, gtrid: str, decision: Decision) -> DecisionTicket:
-        """Record the decision unless one exists. The ticket reports the one in effect.
-
-        The ticket fails with `OutcomeUnknown` if it is uncertain whether the record was written.
-        """
-        _check_name(gtrid, GTRID_BYTES_MAX)
-        return self._decide(gtrid, decision)
-
-    def _decide(self, gtrid: str, decision: Decision) -> DecisionTicket:
-        raise NotImplementedError
-
-    def decisions(self) -> Mapping[str, Decision]:
-        """Return all recorded decisions that have not been forgotten. Each is durable."""
-        raise NotImplementedError
-
-    def forget(self, gtrid: str) -> None:
-        """Delete the record eventually. A crash may bring it back, in which case it is simply forgotten again."""
-        raise NotImplementedError
-
     @abstractmethod
     def close(self) -> None:
-        """Close the coordinator. Leases end and decisions persist. Idempotent."""
+        """Close the coordinator. Leases end and values persist. Idempotent."""
 
 
-def _check_name(name: str, bytes_max: int = NAME_BYTES_MAX) -> None:
+def _check_name(name: str) -> None:
     length = len(name.encode())
-    if not 0 < length <= bytes_max:
-        raise ValueError(f"a name must be 1 to {bytes_max} bytes long, not {length}: '{name[:40]}'")
+    if not 0 < length <= NAME_BYTES_MAX:
+        raise ValueError(f"a name must be 1 to {NAME_BYTES_MAX} bytes long, not {length}: '{name[:40]}'")
 
 
 def _check_duration(duration_s: float) -> None:

@@ -6,6 +6,7 @@ The callbacks must be identical wherever a file is opened, or its indexes would 
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import closing
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -14,12 +15,15 @@ import apsw
 
 from fauna.access.secrets.value_ciphers import equal_part
 from fauna.catalog.sqlite.columns import SAME_SECRET
+from fauna.clock import HybridClock
+from fauna.directories import sync_directory
 from fauna.encryption import keyring
 from fauna.encryption.key_source import NO_KEY, KeySource
+from fauna.errors import StartError
 from fauna.ir.expressions import ANY_DEPTH
 from fauna.plan.compiler import Compiler
 from fauna.settings import Settings
-from fauna.shard.data_directory import DataDirectory
+from fauna.shard.data_directory import COMMIT_LOG, DataDirectory
 from fauna.shard.scratch import ScratchPool
 from fauna.shard.sqlite.compile.statements import SqliteDialect
 from fauna.shard.sqlite.connection import Configure
@@ -150,3 +154,20 @@ def open_shard(directory: DataDirectory, number: int) -> SqliteShard:
     """Open a single shard as an instance would, to apply blocks to it."""
     settings = engine_settings(Settings(data=directory.path))
     return SqliteShard(directory, number, callbacks=Callbacks(configure, equal_key), settings=settings)
+
+
+def apply_commit_log(directory: DataDirectory) -> None:
+    """Apply what a crash has left only in the commit log, and remove the log, for a tool that uses the shards' files.
+
+    Raise a FaunaError, and keep the log, if that fails.
+    """
+    if not (directory.path / COMMIT_LOG).exists():
+        return
+    with closing(Engine(directory.path, HybridClock(), threads=False)) as engine:
+        open_logged = shard_opener(directory, Settings(data=directory.path), engine)
+        for number in sorted({frame.shard for frame in engine.log.frames}):
+            if not (path := directory.shard_file(number)).exists():
+                raise StartError(f"shard file '{path}' is missing", "put the file back, or restore all shards from a backup")
+            open_logged(number)
+    engine.group.check()
+    sync_directory(directory.path)

@@ -76,7 +76,7 @@ def _make(path: Path) -> None:
 def _lock(path: Path) -> int:
     """Lock the directory and return the descriptor. Opening it for writing also proves that the directory is writable."""
     try:
-        for log in path.glob("*.db-wal"):  # SQLite would open it read-only, and fail at the first commit
+        for log in (*path.glob("*.db-wal"), path / COMMIT_LOG):  # SQLite would open a WAL read-only, and fail at the first commit
             if not os.access(log, os.W_OK) and log.exists():
                 raise PermissionError(0, f"{log.name} is read-only")
         descriptor = os.open(path / LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)

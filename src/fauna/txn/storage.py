@@ -11,6 +11,7 @@ from fauna.access.accounts import CREATE as CREATE_ACCOUNTS
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.slot_map import SlotMap
 from fauna.catalog.sqlite import store
+from fauna.coordinator.local import LocalCoordinator
 from fauna.errors import StartError
 from fauna.shard import atomic_ddl
 from fauna.shard.chained import ChainedShard
@@ -23,7 +24,7 @@ from fauna.shard.sqlite.transactions.locks import Reference
 from fauna.sqltypes import MustMove
 from fauna.txn.clock_readings import ClockReadings
 from fauna.txn.commit_notifier import CommitNotifier
-from fauna.txn.decision_log.log import LocalCoordinator
+from fauna.upgrade import two_phase
 
 
 class Storage:
@@ -135,6 +136,8 @@ class Storage:
             self.shards.append(shard)
             identify(shard, self.database, number)
             _make_system_tables(shard)
+        if not self.read_only and two_phase.finish(self.engine, self.coordinator() if self.has_coordinator else None):
+            self.catalog = self._load_catalog()  # a move of slots may have been among them
         if count == 1:
             return
         self.gate = self.engine.gate

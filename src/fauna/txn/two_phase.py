@@ -59,7 +59,6 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import NamedTuple
 
-from fauna.coordinator.protocol import Decision, Verdict
 from fauna.errors import SqlError, error
 
 # ── state ──
@@ -465,6 +464,18 @@ def _impossible(state: State, event: Event) -> AssertionError:
 
 
 # ── after a crash ──
+
+
+class Verdict(Enum):
+    COMMIT = "commit"
+    ABORT = "abort"
+
+
+class Decision(NamedTuple):
+    """The recorded outcome of a transaction, and the shards that must finish before the record may be forgotten."""
+
+    verdict: Verdict
+    participants: tuple[int, ...]
 
 
 def recover(

@@ -1,11 +1,10 @@
 """XA transaction names: the transaction manager's xid, and the gtrid under which the shards know it.
 
-The gtrid encodes the xid and the participating shards, so that recovery can tell a fully prepared transaction from one whose
-XA PREPARE had not reached all shards:
+The gtrid encodes the xid and the participating shards:
 
     xa:<unique>:<shards>:<formatID>:<gtrid>:<bqual>        xa:5f2c…:9:1:b3JkZXItNw:YmFuaw     on shards 0 and 3, bits of 9
 
-The first part is unique, so a client may reuse its xids. The longest gtrid fits the coordinator's limit.
+The first part is unique, so a client may reuse its xids.
 """
 
 from __future__ import annotations
@@ -13,7 +12,7 @@ from __future__ import annotations
 import os
 import re
 from base64 import urlsafe_b64decode, urlsafe_b64encode
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from typing import Final
 
 from fauna.parser.ast import Xid
@@ -37,19 +36,6 @@ def read_name(gtrid: str) -> tuple[Xid, frozenset[int]] | None:
     bits = int(found["shards"], 16)
     shards = frozenset(shard for shard in range(bits.bit_length()) if bits >> shard & 1)
     return Xid(_bytes(found["gtrid"]), _bytes(found["bqual"]), int(found["format"])), shards
-
-
-def held_by_clients(decided: Collection[str], prepared: Mapping[int, Collection[str]]) -> set[str]:
-    """Return the gtrids that wait for their client: prepared on all of their shards, and undecided.
-
-    One that is missing on a shard is excluded: its XA PREPARE had not been answered, or its XA ROLLBACK had begun.
-    """
-    found = set()
-    for gtrid in set().union(*prepared.values()) - set(decided):
-        name = read_name(gtrid)
-        if name is not None and all(gtrid in prepared.get(shard, ()) for shard in name[1]):
-            found.add(gtrid)
-    return found
 
 
 def _text(part: bytes) -> str:

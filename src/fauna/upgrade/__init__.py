@@ -2,7 +2,8 @@
 
     catalog_text.py     expressions with table names in a stored catalog
     virtual_indexes.py  indexes on the results of functions that have been corrected since
-    decision_log.py     a log of two-phase decisions without checksums
+    coordinator_file.py a coordinator.db without checksums
+    two_phase.py        transactions that shard files of format 2 have as prepared, or only as decided
     definitions.py      the tables that the operator must rebuild; policies.py: the row policies to create again
     directory_check.py  the same advice for a directory, without opening its database
     cluster_catalog.py  a cluster whose definitions are only in MariaDB

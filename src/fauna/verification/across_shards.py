@@ -4,20 +4,20 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from contextlib import ExitStack, closing
+from contextlib import closing
 from typing import Any
 
 import apsw
 
 from fauna.chain.digest import without_digest
 from fauna.chain.encoding import decode_header
+from fauna.coordinator.local import FILE_NAME as COORDINATOR_FILE
 from fauna.errors import FaunaError
 from fauna.shard.atomic_ddl import NO_SCRIPT
 from fauna.shard.data_directory import FOLLOWER_FILE
 from fauna.shard.sqlite.chain.blocks import HEADERS_OF, BlockReader
-from fauna.shard.sqlite.prepared_records import is_part
-from fauna.txn.decision_log.log import FILE_NAME as COORDINATOR_FILE
-from fauna.verification.decisions import CoordinatorFile, Shards, contradictions
+from fauna.verification.commit_log import logged_transactions
+from fauna.verification.coordinator_file import CoordinatorFile
 from fauna.verification.fold import BUCKETS
 from fauna.verification.scope import Scope
 from fauna.verification.shard_findings import ShardResults
@@ -46,7 +46,8 @@ def check_across(scope: Scope, shards: Mapping[int, ShardResults]) -> None:
 
 def _check_counterparts(scope: Scope, shard: ShardResults, other: int, differ: set[int]) -> None:
     """Check that each transaction in these buckets is on the other shard too, or is about to be."""
-    decisions = _coordinator_file(scope).decisions()
+    # The log is read before the other file, which has a commit by the time that the log drops it.
+    pending = _coordinator_file(scope).redone() | (set() if scope.setup.at_rest else logged_transactions(scope.directory, other))
     here = scope.fresh(shard.number)
     there = scope.fresh(other)
     with closing(here), closing(there):
@@ -64,9 +65,9 @@ def _check_counterparts(scope: Scope, shard: ShardResults, other: int, differ: s
                 if any((each.time_us, each.shards) == (header.time_us, header.shards) for each in found):
                     continue
                 if there.execute("SELECT 1 FROM fauna_prepared WHERE gtrid = ?1", (header.gtrid,)).fetchall():
-                    continue  # it is completed when the server resumes
-                if header.gtrid in decisions and decisions[header.gtrid].writes:
-                    continue  # likewise
+                    continue  # the upgrade completes it
+                if header.gtrid in pending:
+                    continue
             except apsw.Error, FaunaError, TypeError:
                 pass  # damaged, so it counts as missing
             what = f"the transaction is not on shard {other}, or has a different commit time there"
@@ -116,19 +117,8 @@ def _coordinator_file(scope: Scope) -> CoordinatorFile:
     return CoordinatorFile(scope.directory / COORDINATOR_FILE, scope.setup.configure, at_rest=scope.setup.at_rest)
 
 
-def check_decisions(scope: Scope, shards: Mapping[int, ShardResults]) -> None:
-    """Check the coordinator file, and that its decisions agree with the shards."""
+def check_coordinator(scope: Scope) -> None:
     if scope.only is not None or scope.shards_only:
         return
-    file = _coordinator_file(scope)
-    for what in file.problems():
+    for what in _coordinator_file(scope).problems():
         scope.find(-1, what, table=COORDINATOR_FILE)
-    prepared = {
-        n: [gtrid for gtrid, _ in shard.engine.prepared if not is_part(gtrid)]
-        for n, shard in shards.items()
-        if shard.engine is not None
-    }
-    with ExitStack() as opened:
-        fresh = {number: opened.enter_context(closing(scope.fresh(number))) for number in shards}
-        for shard, block, transaction, what in contradictions(file.decisions, Shards(fresh), prepared):
-            scope.find(shard, what, block=block, transaction=transaction, table=COORDINATOR_FILE)

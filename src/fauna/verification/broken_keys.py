@@ -26,6 +26,7 @@ from fauna.shard.sqlite_files import connect
 from fauna.sql.bind.expressions.functions import is_built_in
 from fauna.sql.runtime.collation import casefold_key
 from fauna.sqltypes import Stored
+from fauna.verification.commit_log import with_logged_commits
 from fauna.verification.files import hold_offline, open_to_read, register, shard_files
 from fauna.verification.findings import CannotVerify
 from fauna.verification.names import read_catalog
@@ -55,7 +56,8 @@ def find_broken_keys(directory: Path, configure: Configure, progress: Callable[[
     found: list[BrokenKey] = []
     with hold_offline(directory) as at_rest, keyring.scratch_directory("faunadb-doctor-") as scratch, ExitStack() as opened:
         try:
-            files = sorted(shard_files(directory).items())
+            complete, _ = opened.enter_context(with_logged_commits(directory, at_rest=at_rest))
+            files = sorted(shard_files(complete).items())
             shards = [opened.enter_context(closing(open_to_read(path, configure, at_rest=at_rest))) for _, path in files]
             catalog = read_catalog(shards[0])
             if catalog is None or [number for number, _ in files[: catalog.slots.shards]] != list(range(catalog.slots.shards)):

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import json
 from contextlib import closing
 from typing import Final
 
+from fauna.chain.digest import without_digest
 from fauna.chain.encoding import decode_header
 from fauna.shard.sqlite.chain.blocks import BlockReader
-from fauna.shard.sqlite.file_format import FORMAT_VERSION
-from fauna.shard.sqlite.prepared_records import PreparedRecord
+from fauna.shard.sqlite.file_format import FORMAT_VERSION, READABLE_VERSIONS
+from fauna.shard.sqlite.prepared_records import is_part, name_of_part
 from fauna.verification import schema_objects
 from fauna.verification.findings import CannotVerify, Stopped
 from fauna.verification.scope import Scope
@@ -22,7 +24,7 @@ def check_engine(scope: Scope, shard: ShardResults) -> None:
     engine, number = shard.engine, shard.number
     if engine is None:
         return
-    if engine.meta.get("format") != FORMAT_VERSION:
+    if engine.meta.get("format") not in READABLE_VERSIONS:
         scope.find(number, f"the file's format is {engine.meta.get('format')!r}, not {FORMAT_VERSION}", table="fauna_meta")
     if engine.meta.get("chain") == "off" and not shard.height:
         raise CannotVerify("this database was created with chain=off, so there is nothing to verify it against")
@@ -41,10 +43,13 @@ def check_engine(scope: Scope, shard: ShardResults) -> None:
         _named(scope, shard)
     if not any(state.parts == engine.parts for state in states or shard.chain.states.values()):
         scope.find(number, "some block parts are missing or belong to no block", table="fauna_block_parts")
-    for gtrid, record in engine.prepared:
+    records = dict(engine.prepared)
+    for gtrid, record in records.items():
         try:
-            PreparedRecord.load(record)
-        except ValueError, KeyError, TypeError:
+            saved = json.loads(without_digest(record))
+            if not is_part(gtrid) and any(name_of_part(gtrid, n + 1) not in records for n in range(saved.get("parts", 0))):
+                raise ValueError
+        except ValueError, AttributeError, TypeError:
             scope.find(number, f"the prepared transaction {gtrid!r} cannot be read", table="fauna_prepared")
 
 

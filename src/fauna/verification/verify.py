@@ -16,7 +16,8 @@ from fauna.chain.merkle import EMPTY_ROOT
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite.history.versions_file import versions_file
 from fauna.verification import wal_check
-from fauna.verification.across_shards import check_across, check_decisions
+from fauna.verification.across_shards import check_across, check_coordinator
+from fauna.verification.commit_log import with_logged_commits
 from fauna.verification.engine_tables import check_engine, check_objects
 from fauna.verification.files import hold_offline, log_of, shard_files
 from fauna.verification.findings import UNCOMPARED, CannotVerify, Finding, ProgressCallback, Report, Stop, Stopped, never
@@ -73,7 +74,10 @@ def verify(
     """
     started = time.monotonic()
     with hold_offline(directory) if at_rest is None else nullcontext(at_rest) as alone:
-        report = _Verification(directory, configure, request, alone, processes, stop, on_progress).run()
+        with with_logged_commits(directory, at_rest=alone) as (complete, problem):
+            report = _Verification(complete, configure, request, alone, processes, stop, on_progress).run()
+        if problem:
+            report.add(Finding(-1, problem))
         # Pruning may have come between the workers' snapshots, or been in the middle of a block.
         for _ in range(0 if alone else _ATTEMPTS):
             if tables := tuple(sorted([name for name in report.uncompared if "." in name])):
@@ -126,7 +130,7 @@ class _Verification:
             check_across(scope, usable)
             if not scope.shards_only:
                 check_retention(scope, usable, self._request.now_us)
-            check_decisions(scope, usable)
+            check_coordinator(scope)
         self._report.shards = [shard.report for shard in shards]
         self._report_progress(1.0, "done")
         return self._report

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from fauna.coordinator.local import LocalCoordinator
 from fauna.coordinator.protocol import Coordinator
-from fauna.txn.decision_log.log import LocalCoordinator
 from tests.harness.clock import ManualClock
 from tests.harness.coordinators import CoordinatorServers
 from tests.harness.server import NotAvailable

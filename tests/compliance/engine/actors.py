@@ -3,86 +3,100 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import Any
 
 import pytest
 
 from fauna.errors import SqlError
-from fauna.shard.shard import Branch, Isolation, MatchCheck, TableAccess, TransactionOptions
+from fauna.shard.searches import Search
+from fauna.shard.shard import Isolation, Lookup, MatchCheck, TransactionOptions, locked
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sqltypes import MustWait
 
 
+def define(shard: SqliteShard, *script: str) -> None:
+    transaction = locked(shard)
+    transaction.statements.execute_ddl([(sql, ()) for sql in script])
+    transaction.commit().wait()
+
+
 def make_tables(shard: SqliteShard) -> None:
-    branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
-    for table in ("t1", "t2"):
-        branch.statements.execute_ddl([(f"CREATE TABLE {table} (c0 INTEGER PRIMARY KEY, c1 INTEGER NOT NULL) STRICT", ())])
-    branch.statements.write("INSERT INTO t1 VALUES (1, 10), (2, 20)", ())
-    branch.commit().wait()
+    define(shard, *[f"CREATE TABLE {table} (c0 INTEGER PRIMARY KEY, c1 INTEGER NOT NULL) STRICT" for table in ("t1", "t2")])
+    transaction = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
+    transaction.writer(0).write("INSERT INTO t1 VALUES (1, 10), (2, 20)", ())
+    transaction.commit().wait()
+
+
+def by_key(sql: str, table: str = "t1") -> Lookup:
+    """Return a statement that reads the row whose key is its first parameter."""
+    return Lookup(sql, Search(table, frozenset({"c0", "c1"}), ("c0",), (0,), is_unique=True))
+
+
+def scan(sql: str, table: str = "t1") -> Lookup:
+    return Lookup(sql, Search(table, frozenset({"c0", "c1"})))
+
+
+def integrity(shard: SqliteShard) -> object:
+    with shard.reading() as connection:
+        return connection.execute("PRAGMA integrity_check").get
+
+
+def assert_idle(shard: SqliteShard) -> None:
+    """No lock, wait, snapshot or remembered commit is left."""
+    engine = shard.engine
+    engine.finish_deferred()
+    engine.sync_log()
+    assert not (engine.open or engine.snapshots or engine.recent.commits or shard.exclusive)
+    assert not any(table.users or table.recent for table in shard.tables.values())
 
 
 class Actor:
-    """A session of a script.  Statements name rows, and the actor adds the read and write sets that the planner would.
+    """A session of a script.  Statements name rows, and the actor adds the searches that the planner would."""
 
-    by_rowid: defer writes to COMMIT where possible, as for a client's single-row statements.
-    """
-
-    def __init__(self, shard: SqliteShard, isolation: Isolation, *, by_rowid: bool = False, **options: object) -> None:
+    def __init__(self, shard: SqliteShard, isolation: Isolation, **options: Any) -> None:
         self.shard = shard
-        self.by_rowid = by_rowid
-        self.branch: Branch = shard.begin(TransactionOptions(isolation, **options))  # type: ignore[arg-type]
+        self.branch = shard.begin(TransactionOptions(isolation, checks_writes=lambda: True, **options))
+        self.statements = self.branch.writer(0)
 
-    def get(self, row: int, table: str = "t1") -> int | None:
-        sql = f"SELECT c1 FROM {table} WHERE c0 = ?"
-        rows = list(self.branch.statements.query(sql, (row,), [TableAccess(table, row, row)], inline=False))
-        return rows[0][0] if rows else None  # type: ignore[return-value]
+    def _run[T](self, statement: Callable[[], T]) -> T:
+        self.branch.lock()
+        result = statement()
+        self.branch.pause()
+        return result
+
+    def _read(self, query: Lookup, *params: int) -> list[Any]:
+        return self._run(lambda: list(self.statements.query(query, params, inline=False)))
+
+    def get(self, row: int, table: str = "t1") -> Any:
+        rows = self._read(by_key(f"SELECT c1 FROM {table} WHERE c0 = ?", table), row)
+        return rows[0][0] if rows else None
 
     def all(self, where: str = "1", table: str = "t1") -> list[tuple[object, ...]]:
-        sql = f"SELECT c0, c1 FROM {table} WHERE {where} ORDER BY c0"
-        return list(self.branch.statements.query(sql, (), [TableAccess(table)], inline=False))
+        return self._read(scan(f"SELECT c0, c1 FROM {table} WHERE {where} ORDER BY c0", table))
 
-    def get_locked(self, row: int, table: str = "t1") -> int | None:
+    def get_locked(self, row: int, table: str = "t1") -> Any:
+        query = by_key(f"SELECT c1 FROM {table} WHERE c0 = ?", table)
         match = MatchCheck(f"SELECT c0 FROM {table} WHERE c0 = ?", (row,), table)
-        rows = list(
-            self.branch.statements.lock_query(
-                f"SELECT c1 FROM {table} WHERE c0 = ?", (row,), [TableAccess(table, row, row)], match=match, inline=False
-            )
-        )
-        return rows[0][0] if rows else None  # type: ignore[return-value]
+        rows = self._run(lambda: list(self.statements.lock_query(query, (row,), match=match, inline=False, refreshes=True)))
+        return rows[0][0] if rows else None
 
-    def _by_rowid(self, op: str, table: str, row: int, sql: str, *params: int) -> int | None:
-        """Write by rowid and return the number of rows written, or None if that is not possible."""
-        find = f"SELECT 1 FROM {table} WHERE c0 = ?"
-        found = self.branch.statements.read_row(table, row, find, (row,), inline=False) if self.by_rowid else None
-        if found is None or (op == "INSERT" and found):
-            return None
-        if found or op == "INSERT":
-            self.branch.statements.write_row(op, table, row, sql, params)
-            return 1
-        return 0
+    def _write(self, statement: Lookup, *params: int) -> int:
+        return self._run(lambda: self.statements.write(statement.sql, params, reads=statement)).changes
 
     def put(self, row: int, value: int, table: str = "t1") -> int:
-        written = self._by_rowid("UPDATE", table, row, f"UPDATE {table} SET c1 = ? WHERE c0 = ?", value, row)
-        if written is not None:
-            return written
-        match = MatchCheck(f"SELECT c0 FROM {table} WHERE c0 = ?", (row,), table)
-        return self.branch.statements.write(f"UPDATE {table} SET c1 = ? WHERE c0 = ?", (value, row), match=match).changes
+        return self._write(by_key(f"UPDATE {table} SET c1 = ?2 WHERE c0 = ?1", table), row, value)
 
     def change(self, assignment: str, where: str, table: str = "t1") -> int:
-        match = MatchCheck(f"SELECT c0 FROM {table} WHERE {where}", (), table)
-        return self.branch.statements.write(f"UPDATE {table} SET {assignment} WHERE {where}", (), match=match).changes
+        return self._write(scan(f"UPDATE {table} SET {assignment} WHERE {where}", table))
 
     def insert(self, row: int, value: int, table: str = "t1") -> int:
-        if self._by_rowid("INSERT", table, row, f"INSERT INTO {table} VALUES (?, ?)", row, value):
-            return 1
-        return self.branch.statements.write(f"INSERT INTO {table} VALUES (?, ?)", (row, value)).changes
+        return self._write(Lookup(f"INSERT INTO {table} VALUES (?, ?)"), row, value)
 
     def remove(self, row: int, table: str = "t1") -> int:
-        written = self._by_rowid("DELETE", table, row, f"DELETE FROM {table} WHERE c0 = ?", row)
-        return written if written is not None else self.delete(f"c0 = {row}", table)
+        return self._write(by_key(f"DELETE FROM {table} WHERE c0 = ?", table), row)
 
     def delete(self, where: str, table: str = "t1") -> int:
-        match = MatchCheck(f"SELECT c0 FROM {table} WHERE {where}", (), table)
-        return self.branch.statements.write(f"DELETE FROM {table} WHERE {where}", (), match=match).changes
+        return self._write(scan(f"DELETE FROM {table} WHERE {where}", table))
 
     def pause(self) -> None:
         """The client thinks about its next statement."""
@@ -110,12 +124,3 @@ def waits(call: Callable[[], object]) -> MustWait:
     with pytest.raises(MustWait) as raised:
         call()
     return raised.value
-
-
-def waiting[T](call: Callable[[], T]) -> T:
-    """Run `call`, waiting for locks without a time limit, as a caller in its own thread does."""
-    while True:
-        try:
-            return call()
-        except MustWait as wait:
-            wait.ticket.wait()

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
+from fauna.clock import HybridClock
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.transactions.engine import Engine
 from tests.compliance.engine.actors import make_tables
 from tests.compliance.engine.sealed import close_all
 
@@ -27,20 +30,22 @@ def open_shard(tmp_path: Path) -> Iterator[OpenShard]:
     """Open (again) the shard in the test's directory; everything is closed afterwards."""
     opened: list[tuple[SqliteShard, DataDirectory]] = []
 
-    def open_again(settings: EngineSettings | None = None, **options: object) -> SqliteShard:
+    def open_again(settings: EngineSettings | None = None, *, threads: bool = True, **options: Any) -> SqliteShard:
         while opened:
             shard, directory = opened.pop()
-            shard.close()
+            shard.engine.close()
             directory.close()
         directory = DataDirectory(tmp_path / "data")
-        shard = SqliteShard(directory, settings=settings, **options)  # type: ignore[arg-type]
+        shard = SqliteShard(
+            directory, settings=settings, engine=Engine(directory.path, HybridClock(), threads=threads), **options
+        )
         opened.append((shard, directory))
         return shard
 
     yield open_again
     while opened:
         shard, directory = opened.pop()
-        shard.close()
+        shard.engine.close()
         directory.close()
 
 

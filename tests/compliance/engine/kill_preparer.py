@@ -14,9 +14,10 @@ import random
 import sys
 
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.shard import Isolation, TransactionOptions
+from fauna.shard.shard import Isolation, TransactionOptions, locked
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.transactions.prepared import prepare
 
 
 def say(*words: object) -> None:
@@ -25,7 +26,7 @@ def say(*words: object) -> None:
 
 def main() -> None:
     shard = SqliteShard(DataDirectory(sys.argv[1]), settings=EngineSettings(checkpoint_pages=20))
-    branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
+    branch = locked(shard)
     for table in ("t1", "t2"):
         branch.statements.execute_ddl(
             [(f"CREATE TABLE IF NOT EXISTS {table} (c0 INTEGER PRIMARY KEY, c1 INTEGER NOT NULL) STRICT", ())]
@@ -34,17 +35,17 @@ def main() -> None:
     chance = random.Random(sys.argv[2])
     say("ready")
     for number in itertools.count(int(sys.argv[2])):
-        branch = shard.begin(TransactionOptions(Isolation.REPEATABLE_READ, two_phase=True))
+        branch = shard.begin(TransactionOptions(Isolation.REPEATABLE_READ))
         for table in ("t1", "t2"):
-            branch.statements.write(f"INSERT INTO {table} VALUES (?, ?)", (number, number))
-        branch.prepare(f"g{number}").ticket.wait()
+            branch.writer(0).write(f"INSERT INTO {table} VALUES (?, ?)", (number, number))
+        held = prepare(branch, f"g{number}")
         say("prepared", number)
         if chance.random() < 0.7:
             say("commit", number)
-            shard.prepared.commit(f"g{number}").wait()
+            held.commit().wait()
         else:
             say("rollback", number)
-            shard.prepared.rollback(f"g{number}")
+            held.rollback()
         say("done", number)
 
 

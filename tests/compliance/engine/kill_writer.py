@@ -13,12 +13,13 @@ import os
 import random
 import sys
 import threading
+from functools import partial
 
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.shard import Isolation, TransactionOptions
+from fauna.shard.shard import Isolation, TransactionOptions, locked, waited
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
-from fauna.sqltypes import MustWait
+from fauna.shard.sqlite.transactions import engine
 
 THREADS = 8
 ROWS_PER_NUMBER = 100
@@ -26,15 +27,11 @@ ROWS_PER_NUMBER = 100
 
 def write(shard: SqliteShard, number: int, rows: int) -> None:
     branch = shard.begin(TransactionOptions(Isolation.REPEATABLE_READ))
-    while True:
-        try:
-            branch.lock()
-            break
-        except MustWait as wait:
-            wait.ticket.wait()
     for table in ("t1", "t2"):
         first = number * ROWS_PER_NUMBER
-        branch.statements.write_many(f"INSERT INTO {table} VALUES (?, ?)", [(first + row, number) for row in range(rows)])
+        waited(
+            partial(branch.writer(0).write_many, f"INSERT INTO {table} VALUES (?, ?)", [(first + n, number) for n in range(rows)])
+        )
     ticket = branch.commit()
     acknowledgement = f"{number} {rows}\n".encode()
     if number % 2:
@@ -46,9 +43,10 @@ def write(shard: SqliteShard, number: int, rows: int) -> None:
 
 def main() -> None:
     # Small limits, so that checkpoints and restarts of the log happen all the time.
+    engine._LOG_BYTES_MAX = 1 << 15
     settings = EngineSettings(checkpoint_pages=50, truncate_pages=300)
     shard = SqliteShard(DataDirectory(sys.argv[1]), settings=settings)
-    branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
+    branch = locked(shard)
     for table in ("t1", "t2"):
         branch.statements.execute_ddl(
             [(f"CREATE TABLE IF NOT EXISTS {table} (c0 INTEGER PRIMARY KEY, c1 INTEGER NOT NULL) STRICT", ())]

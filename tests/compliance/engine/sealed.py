@@ -21,12 +21,14 @@ from fauna.chain.encoding import (
     genesis,
 )
 from fauna.chain.merkle import leaf_hash, root_of
+from fauna.clock import HybridClock
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.shard import Branch, Isolation, TransactionOptions, lock_now
+from fauna.shard.shard import Isolation, Transaction, TransactionOptions, locked
 from fauna.shard.sqlite.chain.blocks import Block, BlockReader
 from fauna.shard.sqlite.chain.replay import Replay
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.transactions.engine import Engine
 from fauna.sqltypes import Stored
 
 Rows = dict[str, dict[int, tuple[Stored, ...]]]
@@ -43,19 +45,25 @@ class Database:
     def __init__(self, path: Path, **settings: int) -> None:
         _opened.append(self)
         self.directory = DataDirectory(path)
-        self.shard = SqliteShard(self.directory, settings=EngineSettings(**settings), threads=False)  # type: ignore[arg-type]
+        engine = Engine(path, HybridClock(), threads=False)
+        self.shard = SqliteShard(self.directory, settings=EngineSettings(**settings), engine=engine)  # type: ignore[arg-type]
         self._connection = apsw.Connection(str(self.directory.shard_file(0)))
-        self.reader = BlockReader(self._connection)
+        self._reader = BlockReader(self._connection)
+
+    @property
+    def reader(self) -> BlockReader:
+        self.shard.file.catch_up()
+        return self._reader
 
     def run(self, *statements: str, ddl: bool = False) -> None:
-        branch = self.shard.begin(TransactionOptions(RC))
-        lock_now(branch)
+        branch = locked(self.shard) if ddl else self.shard.begin(TransactionOptions(RC))
         if ddl:
-            branch.statements.execute_ddl([(sql, ()) for sql in statements])
+            branch.writer(0).execute_ddl([(sql, ()) for sql in statements])
         else:
             for sql in statements:
-                branch.statements.write(sql, ())
+                branch.writer(0).write(sql, ())
         branch.commit().wait()
+        self.shard.file.catch_up()
 
     def blocks(self) -> list[Block]:
         return list(self.reader.blocks(1, 1 << 40))
@@ -98,6 +106,7 @@ class Database:
         return {table: found for table, found in rows.items() if found}
 
     def stored(self) -> Rows:
+        self.shard.file.catch_up()
         rows: Rows = {}
         connection = apsw.Connection(str(self.directory.shard_file(0)))
         names = [str(row[0]) for row in connection.execute("SELECT name FROM sqlite_schema WHERE type = 'table'")]
@@ -129,7 +138,7 @@ class Database:
 
     def close(self) -> None:
         self._connection.close(True)
-        self.shard.close()
+        self.shard.engine.close()
         self.directory.close()
 
 
@@ -147,7 +156,7 @@ def make_three_tables(database: Database) -> tuple[int, ...]:
     return tuple(tables)
 
 
-def write_at_random(branch: Branch, dice: random.Random) -> None:
+def write_at_random(branch: Transaction, dice: random.Random) -> None:
     """Run one random statement, which may fail on a unique column."""
     table, key, other = f"t{dice.randint(1, 3)}", dice.randint(1, 9), dice.randint(1, 9)
     word = dice.choice(["a", "b", "c", "d" * 300])
@@ -159,6 +168,6 @@ def write_at_random(branch: Branch, dice: random.Random) -> None:
         f"DELETE FROM {table} WHERE c0 = {key}",
     ])  # fmt: skip
     try:
-        branch.statements.write(sql, ())
+        branch.writer(0).write(sql, ())
     except Exception as failed:
         assert "UNIQUE" in str(failed), failed

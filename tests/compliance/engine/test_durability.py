@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import errno
 import os
 import random
 import signal
@@ -14,15 +13,16 @@ import time
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
-from fauna.errors import SqlError
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.shard import Isolation, TransactionOptions
+from fauna.shard.shard import Isolation, waited
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
-from tests.compliance.engine.actors import Actor, latest, make_tables, refused, waiting
+from fauna.shard.sqlite.transactions import snapshots
+from tests.compliance.engine.actors import Actor, assert_idle, integrity, latest, make_tables, refused
 from tests.compliance.engine.conftest import OpenShard
 from tests.compliance.engine.log_file import LogFile
 from tests.extent import extent
@@ -56,7 +56,7 @@ class TestKill:
             acknowledged |= self.run_and_kill(tmp_path, first, chance.uniform(0.05, 0.5))
             directory = DataDirectory(tmp_path)
             shard = SqliteShard(directory)
-            assert shard.integrity_errors() == []
+            assert integrity(shard) == "ok"
             found = {
                 table: dict(shard.autocommit_query(f"SELECT c1, count(*) FROM {table} GROUP BY c1", (), inline=False))
                 for table in ("t1", "t2")
@@ -70,161 +70,60 @@ class TestKill:
         assert len(acknowledged) > 20 * KILLS
 
 
-class TestPowerLoss:
-    def test_what_was_synced_is_enough(self, open_shard: OpenShard, tmp_path: Path) -> None:
-        """The log at the time of a sync is all that is certainly on disk, so it must hold every commit that the sync
-        acknowledges.
-        """
-        data, copies = tmp_path / "data", tmp_path / "copies"
-        copies.mkdir()
-        acknowledged: list[tuple[int, int]] = []  # (value, how many syncs there had been)
-        syncs = 0
-
-        def sync(descriptor: int) -> None:
-            nonlocal syncs
-            os.fdatasync(descriptor)
-            syncs += 1
-            for name in ("shard-0.db", "shard-0.db-wal"):
-                subprocess.run(["cp", data / name, copies / f"{syncs}-{name}"], check=True)
-
-        shard = open_shard(sync=sync)
-        make_tables(shard)
-        made = syncs
-
-        def write(first: int) -> None:
-            for value in range(first, first + 15):
-                actor = Actor(shard, RC)
-                waiting(partial(actor.insert, value, value))
-                ticket = actor.branch.commit()
-                ticket.wait()
-                acknowledged.append((value, syncs))
-
-        threads = [threading.Thread(target=write, args=(first,)) for first in (100, 200, 300, 400)]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
-        assert len(acknowledged) == 60
-        for number in range(made, syncs + 1):
-            restored = tmp_path / f"restored-{number}"
-            restored.mkdir()
-            for name in ("shard-0.db", "shard-0.db-wal"):
-                (copies / f"{number}-{name}").rename(restored / name)
-            directory = DataDirectory(restored)
-            recovered = SqliteShard(directory)
-            rows = latest(recovered)
-            assert all(value in rows for value, by in acknowledged if by <= number)
-            recovered.close()
-            directory.close()
+def break_the_log(shard: SqliteShard) -> None:
+    with open(os.devnull, "rb+") as unsyncable:
+        os.dup2(unsyncable.fileno(), shard.engine.log.descriptor)
 
 
 class TestSync:
-    def test_nothing_is_acknowledged_before_the_sync(self, open_shard: OpenShard) -> None:
-        proceed, syncs = threading.Event(), []
-
-        def sync(descriptor: int) -> None:
-            proceed.wait(10)
-            syncs.append(descriptor)
-            os.fdatasync(descriptor)
-
-        proceed.set()
-        shard = open_shard(sync=sync)
+    def test_nothing_is_visible_or_acknowledged_before_the_one_sync(self, open_shard: OpenShard) -> None:
+        shard = open_shard(threads=False)
         make_tables(shard)
-        proceed.clear()
-        tickets, called = [], threading.Event()
+        before, tickets = shard.engine.group.syncs.times, []
         for value in range(20):
-            actor = Actor(shard, RC)
+            actor = Actor(shard, RC, alone=True)
             actor.put(1, value)
             tickets.append(actor.branch.commit())
-            assert latest(shard)[1] == value  # visible at once, and the lock is free again
-        tickets[-1].on_done(called.set)
-        time.sleep(0.02)
+        assert latest(shard)[1] == Actor(shard, RC).get(1) == 10
         assert not any(ticket.done() for ticket in tickets)
-        before = len(syncs)
-        proceed.set()
-        assert called.wait(5)
+        tickets[0].wait()
         assert all(ticket.done() for ticket in tickets)
-        assert len(syncs) - before == 1
+        assert latest(shard)[1] == 19
+        assert shard.engine.group.syncs.times - before == 1
 
     def test_failed_sync_is_never_acknowledged_and_ends_writing(self, open_shard: OpenShard) -> None:
-        broken = False
-
-        def sync(descriptor: int) -> None:
-            if broken:
-                raise OSError(errno.EIO, "Input/output error")
-            os.fdatasync(descriptor)
-
-        shard = open_shard(sync=sync)
+        shard = open_shard()
         make_tables(shard)
-        in_progress, waiting = Actor(shard, RC), Actor(shard, RC)
-        first = Actor(shard, RC)
+        first, in_progress = Actor(shard, RC), Actor(shard, RC)
         first.put(1, 11)
-        broken = True
-        failed = []
-        ticket = first.branch.commit()
-        ticket.on_done(lambda: failed.append(True))
-        assert refused(ticket.wait) == 1180
-        assert refused(ticket.check) == 1180
-        assert refused(lambda: waiting.put(2, 22)) == 1180
-        assert refused(lambda: in_progress.put(2, 22)) == 1180
-        broken = False
-        assert refused(lambda: Actor(shard, RC).put(2, 22)) == 1180  # a later sync would prove nothing
-        assert latest(shard)[2] == 20
-        assert failed == [True]
-        shard = open_shard()
-        again = Actor(shard, RC)
-        again.put(2, 22)
-        again.commit()
-
-    def test_a_log_that_the_system_cannot_sync(self, open_shard: OpenShard) -> None:
-        shard = open_shard()
-        make_tables(shard)
-        before, after = Actor(shard, RC), Actor(shard, RC)
-        with open(os.devnull, "rb+") as unsyncable:
-            os.dup2(unsyncable.fileno(), shard._group._descriptor)
-        before.put(1, 11)
+        in_progress.put(2, 22)
+        break_the_log(shard)
         called = threading.Event()
-        ticket = before.branch.commit()
+        ticket = first.branch.commit()
         ticket.on_done(called.set)
-        assert refused(ticket.wait) == 1180
+        assert refused(ticket.wait) == refused(ticket.check) == 1180
         assert called.wait(5)
-        assert refused(lambda: after.put(2, 22)) == 1180
+        assert refused(in_progress.commit) == 1180
+        assert not in_progress.branch.is_open
+        assert_idle(shard)
+        assert latest(shard) == dict(Actor(shard, RC).all()) == {1: 10, 2: 20}
         shard = open_shard()
         again = Actor(shard, RC)
         again.put(2, 22)
         again.commit()
-        assert latest(shard)[2] == 22
-
-    def test_transaction_open_at_the_failure_cannot_commit(self, open_shard: OpenShard) -> None:
-        broken = False
-
-        def sync(descriptor: int) -> None:
-            if broken:
-                raise OSError(errno.EIO, "Input/output error")
-
-        shard = open_shard(sync=sync)
-        broken = True
-        branch = shard.begin(TransactionOptions(RC))
-        branch.statements.execute_ddl([("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 INTEGER) STRICT", ())])
-        ticket = branch.commit()
-        second = Actor(shard, RC)
-        second.insert(1, 1)
-        assert refused(ticket.wait) == 1180
-        assert refused(second.commit) == 1180
-        assert not second.branch.is_open
-        assert not shard.queue.held
-        assert latest(shard) == {}
+        assert latest(shard) == {1: 10, 2: 22}
 
 
 class TestDiskFull:
     SCRIPT = """
         import resource, sys
+        from tests.compliance.engine.actors import integrity, scan
         from fauna.errors import SqlError
         from fauna.shard.data_directory import DataDirectory
         from fauna.shard.sqlite.shard import SqliteShard
-        from fauna.shard.shard import Isolation, TransactionOptions
+        from fauna.shard.shard import Isolation, TransactionOptions, locked
         shard = SqliteShard(DataDirectory(sys.argv[1]))
-        branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
+        branch = locked(shard)
         branch.statements.execute_ddl([("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 TEXT) STRICT", ())])
         branch.commit().wait()
         resource.setrlimit(resource.RLIMIT_FSIZE, (1_000_000, resource.RLIM_INFINITY))
@@ -232,50 +131,57 @@ class TestDiskFull:
         try:
             while done < 10_000:
                 branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
-                branch.statements.write("INSERT INTO t1 VALUES (?, ?)", (done, "x" * 1000))
+                branch.writer(0).write("INSERT INTO t1 VALUES (?, ?)", (done, "x" * 1000))
                 branch.commit().wait()
                 done += 1
         except SqlError as failed:
             print(failed.errno, flush=True)
         branch.rollback()
-        [(count,)] = shard.autocommit_query("SELECT count(*) FROM t1", (), inline=True)
+        [(count,)] = shard.query(scan("SELECT count(*) FROM t1"), (), inline=False)
         print(count == done, done > 10, flush=True)
         resource.setrlimit(resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY, resource.RLIM_INFINITY))
         branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
-        branch.statements.write("INSERT INTO t1 VALUES (?, ?)", (done, "x" * 1000))
+        branch.writer(0).write("INSERT INTO t1 VALUES (?, ?)", (done, "x" * 1000))
         branch.commit().wait()
-        [(count,)] = shard.autocommit_query("SELECT count(*) FROM t1", (), inline=True)
-        print(count == done + 1, shard.integrity_errors(), flush=True)
+        [(count,)] = shard.autocommit_query("SELECT count(*) FROM t1", (), inline=False)
+        print(count == done + 1, integrity(shard), flush=True)
         shard.close()
     """
 
     def test_log_cannot_grow(self, tmp_path: Path) -> None:
         process = child(["-c", textwrap.dedent(self.SCRIPT), str(tmp_path)])
-        assert process.communicate(timeout=60)[0].decode().splitlines() == ["1021", "True True", "True []"]
+        assert process.communicate(timeout=60)[0].decode().splitlines() == ["1021", "True True", "True ok"]
 
-    @pytest.mark.parametrize("earlier_work", [False, True])
-    def test_file_cannot_grow(self, shard: SqliteShard, earlier_work: bool) -> None:
-        connection = shard.writer.handle.connection
-        pages = connection.execute("PRAGMA page_count").get
-        connection.execute(f"PRAGMA max_page_count = {pages + 5}").fetchall()
-        actor = Actor(shard, RC)
-        if earlier_work:
-            actor.put(1, 11)
-        with pytest.raises(SqlError) as raised:
-            actor.branch.statements.write(
-                "INSERT INTO t1 SELECT value, zeroblob(0) IS NULL FROM "
-                "(WITH RECURSIVE n (value) AS (SELECT 10 UNION ALL SELECT value + 1 FROM n LIMIT 50000) "
-                "SELECT value FROM n)",
-                (),
-            )
-        assert raised.value.errno == 1021
-        actor.rollback()
-        assert latest(shard) == {1: 10, 2: 20}
-        connection.execute("PRAGMA max_page_count = 1000000").fetchall()
-        actor = Actor(shard, RC)
-        actor.put(1, 12)
-        actor.commit()
+    def test_the_commit_fails_if_the_disk_has_no_room_to_apply_it(
+        self, shard: SqliteShard, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        rows = [(row, row) for row in range(10, 5_000)]
+        with monkeypatch.context() as patched:
+            patched.setattr(os, "fstatvfs", lambda descriptor: SimpleNamespace(f_bavail=100, f_frsize=4096))
+            shard.engine.maintain()
+            actor = Actor(shard, RC)
+            actor.statements.write_many("INSERT INTO t1 VALUES (?, ?)", rows)
+            assert refused(actor.commit) == 1021
+            assert_idle(shard)
+            small = Actor(shard, RC)
+            small.put(1, 12)
+            small.commit()
         assert latest(shard) == {1: 12, 2: 20}
+
+    def test_commits_that_a_file_cannot_take_stay_readable_and_durable(self, open_shard: OpenShard) -> None:
+        shard = open_shard(threads=False)
+        make_tables(shard)
+        connection = shard.file.handle.connection
+        connection.execute(f"PRAGMA max_page_count = {connection.execute('PRAGMA page_count').get + 2}").fetchall()
+        actor = Actor(shard, RC)
+        actor.statements.write_many("INSERT INTO t1 VALUES (?, ?)", [(row, row) for row in range(10, 5_000)])
+        actor.commit()
+        shard.engine.maintain()
+        assert Actor(shard, RC).get(4_999) == 4_999
+        later = Actor(shard, RC)
+        later.put(1, 12)
+        assert refused(later.commit) == 1021
+        assert len(latest(open_shard())) == 4_992
 
 
 def until_started_over(wal: Path, times: int) -> Iterator[int]:
@@ -290,7 +196,7 @@ def until_started_over(wal: Path, times: int) -> Iterator[int]:
 
 class TestCheckpoint:
     def test_log_stays_small_while_readers_come_and_go(self, open_shard: OpenShard, tmp_path: Path) -> None:
-        shard = open_shard(EngineSettings(checkpoint_pages=100, truncate_pages=2_000))
+        shard = open_shard(EngineSettings(checkpoint_pages=100, truncate_pages=500))
         make_tables(shard)
         wal = tmp_path / "data" / "shard-0.db-wal"
         largest = 0
@@ -306,17 +212,18 @@ class TestCheckpoint:
         readers = [threading.Thread(target=read) for _ in range(4)]
         for thread in readers:
             thread.start()
-        for number in range(8_000):  # writes some 70 MB of log
+        for number in range(1_000):  # writes some 12 MB of log
             actor = Actor(shard, RC)
-            waiting(partial(actor.insert, number + 10, number))
+            waited(partial(actor.insert, number + 10, number))
             actor.put(1, number)
             actor.branch.commit().wait()  # as a client does: a slow disk holds up commits as it does the checkpoints
+            shard.file.catch_up()
             largest = max(largest, wal.stat().st_size)
         stop.set()
         for thread in readers:
             thread.join()
-        assert largest < 35_000_000
-        assert list(shard.autocommit_query("SELECT c1 FROM t1 WHERE c0 = 1", (), inline=True)) == [(7_999,)]
+        assert largest < 6_000_000
+        assert list(shard.autocommit_query("SELECT c1 FROM t1 WHERE c0 = 1", (), inline=True)) == [(999,)]
 
     def test_reads_of_the_latest_state_see_every_commit_and_keep_no_log(self, open_shard: OpenShard, tmp_path: Path) -> None:
         """The readers' engine transactions stay open until the next commit."""
@@ -324,8 +231,9 @@ class TestCheckpoint:
         make_tables(shard)
         for number in until_started_over(tmp_path / "data" / "shard-0.db-wal", times=5):
             actor = Actor(shard, RC)
-            waiting(partial(actor.put, 1, number))
-            actor.branch.commit()
+            waited(partial(actor.put, 1, number))
+            actor.commit()
+            shard.file.catch_up()
             for inline in (True, True, False, False):
                 assert list(shard.autocommit_query("SELECT c1 FROM t1 WHERE c0 = 1", (), inline=inline)) == [(number,)]
 
@@ -345,25 +253,48 @@ class TestCheckpoint:
         shard._checkpointer._connection = FailingOnce()  # type: ignore[assignment]
         for number in until_started_over(tmp_path / "data" / "shard-0.db-wal", times=1):
             actor = Actor(shard, RC)
-            waiting(partial(actor.put, 1, number))
-            actor.branch.commit()
+            waited(partial(actor.put, 1, number))
+            actor.commit()
+            shard.file.catch_up()
         assert "cannot checkpoint the write-ahead log" in caplog.text
 
-    def test_old_reader_does_not_stop_anybody(self, open_shard: OpenShard, tmp_path: Path) -> None:
+    def test_old_snapshots_keep_no_log(self, open_shard: OpenShard, tmp_path: Path) -> None:
+        """Their views are taken away, and opened again when they read."""
         shard = open_shard(EngineSettings(checkpoint_pages=50, truncate_pages=200))
         make_tables(shard)
-        reader = Actor(shard, Isolation.REPEATABLE_READ)
-        assert reader.get(1) == 10
-        for number in range(1_000):
+        readers: list[tuple[Actor, int]] = []
+        for number in until_started_over(tmp_path / "data" / "shard-0.db-wal", times=5):
             actor = Actor(shard, RC)
-            waiting(partial(actor.put, 1, number))
-            actor.branch.commit()
-        assert reader.get(1) == 10
-        reader.commit()
-        wal = tmp_path / "data" / "shard-0.db-wal"
-        grown = wal.stat().st_size
-        for number in until_started_over(wal, times=1):
+            actor.put(1, number)
+            actor.commit()
+            shard.file.catch_up()
+            if not number % 20:
+                readers.append((Actor(shard, Isolation.REPEATABLE_READ), number))
+                assert all(reader.get(1) == value for reader, value in readers)
+        for reader, value in readers:
+            assert reader.get(1) == value
+            reader.commit()
+        assert_idle(shard)
+
+    def test_commits_that_have_left_the_memory_go_with_the_last_snapshot(
+        self, open_shard: OpenShard, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setattr(snapshots, "_BYTES_MAX", 1)
+        shard = open_shard(threads=False)
+        make_tables(shard)
+        old, young = Actor(shard, Isolation.REPEATABLE_READ), Actor(shard, Isolation.REPEATABLE_READ)
+        assert old.get(1) == 10
+        for number in range(50):
             actor = Actor(shard, RC)
-            waiting(partial(actor.put, 1, number))
-            actor.branch.commit()
-        assert wal.stat().st_size < 3_000_000 < grown
+            actor.put(1, number)
+            actor.commit()
+            if number == 30:
+                assert young.get(1) == 30
+        shard.engine.maintain()
+        assert shard.engine.recent._archives and len(shard.engine.recent.commits) == 1
+        assert (old.get(1), young.get(1)) == (10, 30)
+        old.commit()
+        assert young.get(1) == 30
+        young.commit()
+        assert not shard.engine.recent._archives
+        assert_idle(shard)

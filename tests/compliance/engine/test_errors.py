@@ -20,6 +20,7 @@ from fauna.shard.engine_errors import (
 from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.shard.sqlite.shard import Callbacks, SqliteShard
 from fauna.sqltypes import MustMove
+from tests.compliance.engine.actors import define, scan
 from tests.compliance.engine.conftest import OpenShard
 
 TABLES = [
@@ -45,17 +46,14 @@ def configure(connection: apsw.Connection) -> None:
 @pytest.fixture
 def shard(open_shard: OpenShard) -> SqliteShard:
     shard = open_shard(callbacks=Callbacks(configure))
-    branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
-    branch.statements.execute_ddl([(sql, ()) for sql in TABLES])
-    branch.statements.write("INSERT INTO t1 (c0, c1, c2, c3) VALUES (1, 1, 'a', 1)", ())
-    branch.commit().wait()
+    define(shard, *TABLES, "INSERT INTO t1 (c0, c1, c2, c3) VALUES (1, 1, 'a', 1)")
     return shard
 
 
 def fails(shard: SqliteShard, sql: str) -> EngineError:
     branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
     with pytest.raises(EngineError) as raised:
-        branch.statements.write(sql, ())
+        branch.writer(0).write(sql, ())
     assert branch.is_open
     branch.rollback()
     assert isinstance(raised.value.sql_error(), SqlError)
@@ -95,7 +93,7 @@ def test_check(shard: SqliteShard) -> None:
 
 def test_check_with_function(shard: SqliteShard) -> None:
     branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
-    branch.statements.write("INSERT INTO t1 (c0, c1) VALUES (7, 1)", ())
+    branch.writer(0).write("INSERT INTO t1 (c0, c1) VALUES (7, 1)", ())
     branch.commit().wait()
     assert isinstance(fails(shard, "INSERT INTO t2 VALUES (1, 7)"), CheckViolation)
 
@@ -135,10 +133,10 @@ def test_queries(shard: SqliteShard, sql: str, kind: type[EngineError], inline: 
 
 def test_errors_of_functions_come_through_unchanged(shard: SqliteShard) -> None:
     branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
-    branch.statements.write("UPDATE t1 SET c3 = 5", ())
+    branch.writer(0).write("UPDATE t1 SET c3 = 5", ())
     for call in (
-        lambda: branch.statements.write("UPDATE t1 SET c1 = 13", ()),
-        lambda: branch.statements.query("SELECT fauna_double(13)", (), [], inline=False),
+        lambda: branch.writer(0).write("UPDATE t1 SET c1 = 13", ()),
+        lambda: branch.writer(0).query(scan("SELECT fauna_double(13)"), (), inline=False),
         lambda: shard.autocommit_query("SELECT fauna_double(13)", (), inline=True),
     ):
         with pytest.raises(SqlError) as raised:

@@ -18,12 +18,12 @@ from fauna.shard.engine_errors import UniqueViolation
 from fauna.shard.shard import Isolation, locked
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sqltypes import MustWait
-from tests.compliance.engine.actors import Actor, latest, refused, waits
+from tests.compliance.engine.actors import Actor, assert_idle, latest, refused, waits
 from tests.extent import extent
 
 RU, RC, RR, SER = Isolation.READ_UNCOMMITTED, Isolation.READ_COMMITTED, Isolation.REPEATABLE_READ, Isolation.SERIALIZABLE
 ALL = pytest.mark.parametrize("level", list(Isolation), ids=lambda level: level.name)
-SNAPSHOT = pytest.mark.parametrize("level", [RR, SER], ids=lambda level: level.name)
+UNLOCKED = pytest.mark.parametrize("level", [RU, RC, RR], ids=lambda level: level.name)  # their plain reads take no locks
 
 
 def pair(shard: SqliteShard, level: Isolation) -> tuple[Actor, Actor]:
@@ -44,7 +44,7 @@ def test_g0_dirty_write(shard: SqliteShard, level: Isolation) -> None:
     assert latest(shard) == {1: 12, 2: 22}
 
 
-@ALL
+@UNLOCKED
 def test_g1a_aborted_read(shard: SqliteShard, level: Isolation) -> None:
     t1, t2 = pair(shard, level)
     t1.put(1, 101)
@@ -54,7 +54,7 @@ def test_g1a_aborted_read(shard: SqliteShard, level: Isolation) -> None:
     t2.commit()
 
 
-@ALL
+@UNLOCKED
 def test_g1b_intermediate_read(shard: SqliteShard, level: Isolation) -> None:
     t1, t2 = pair(shard, level)
     t1.put(1, 101)
@@ -65,18 +65,17 @@ def test_g1b_intermediate_read(shard: SqliteShard, level: Isolation) -> None:
     t2.commit()
 
 
-@ALL
+@UNLOCKED
 def test_g1c_circular_information_flow(shard: SqliteShard, level: Isolation) -> None:
     t1, t2 = pair(shard, level)
     t1.put(1, 11)
-    waits(lambda: t2.put(2, 22))
-    assert t1.get(2) == 20
-    t1.commit()
     t2.put(2, 22)
+    assert (t1.get(2), t2.get(1)) == (20, 10)
+    t1.commit()
     t2.commit()
 
 
-@ALL
+@UNLOCKED
 def test_otv_observed_transaction_vanishes(shard: SqliteShard, level: Isolation) -> None:
     t1, t2 = pair(shard, level)
     t3 = Actor(shard, level)
@@ -94,9 +93,8 @@ def test_otv_observed_transaction_vanishes(shard: SqliteShard, level: Isolation)
     t3.commit()
 
 
-@SNAPSHOT
-def test_pmp_predicate_many_preceders(shard: SqliteShard, level: Isolation) -> None:
-    t1, t2 = pair(shard, level)
+def test_pmp_predicate_many_preceders(shard: SqliteShard) -> None:
+    t1, t2 = pair(shard, RR)
     assert t1.all("c1 = 30") == []
     t2.insert(3, 30)
     t2.commit()
@@ -112,10 +110,9 @@ def test_pmp_read_committed_sees_phantoms(shard: SqliteShard) -> None:
     assert t1.all("c1 = 30") == [(3, 30)]
 
 
-@SNAPSHOT
-def test_pmp_write_predicate(shard: SqliteShard, level: Isolation) -> None:
+def test_pmp_write_predicate(shard: SqliteShard) -> None:
     """T2 means to delete the row that is 20 in its snapshot; T1 has made it 30 meanwhile."""
-    t1, t2 = pair(shard, level)
+    t1, t2 = pair(shard, RR)
     assert t2.all() == [(1, 10), (2, 20)]
     t1.change("c1 = c1 + 10", "1")
     t1.commit()
@@ -134,9 +131,8 @@ def test_pmp_write_predicate_read_committed(shard: SqliteShard) -> None:
     assert latest(shard) == {2: 30}
 
 
-@SNAPSHOT
-def test_p4_lost_update(shard: SqliteShard, level: Isolation) -> None:
-    t1, t2 = pair(shard, level)
+def test_p4_lost_update(shard: SqliteShard) -> None:
+    t1, t2 = pair(shard, RR)
     assert t1.get(1) == t2.get(1) == 10
     t1.put(1, 11)
     waits(lambda: t2.put(1, 12))
@@ -155,18 +151,19 @@ def test_p4_read_committed_loses_updates(shard: SqliteShard) -> None:
     assert latest(shard)[1] == 12
 
 
-@SNAPSHOT
-def test_lost_update_through_select_for_update(shard: SqliteShard, level: Isolation) -> None:
-    t1, t2 = pair(shard, level)
+def test_select_for_update_refreshes_a_stale_read(shard: SqliteShard) -> None:
+    t1, t2 = pair(shard, RR)
     assert t1.get(1) == t2.get(1) == 10
     t1.put(1, 11)
     t1.commit()
-    assert refused(lambda: t2.get_locked(1)) == 1213
+    assert t2.get_locked(1) == 11
+    t2.put(1, 12)
+    t2.commit()
+    assert latest(shard)[1] == 12
 
 
-@SNAPSHOT
-def test_g_single_read_skew(shard: SqliteShard, level: Isolation) -> None:
-    t1, t2 = pair(shard, level)
+def test_g_single_read_skew(shard: SqliteShard) -> None:
+    t1, t2 = pair(shard, RR)
     assert t1.get(1) == 10
     assert (t2.get(1), t2.get(2)) == (10, 20)
     t2.put(1, 12)
@@ -176,9 +173,8 @@ def test_g_single_read_skew(shard: SqliteShard, level: Isolation) -> None:
     t1.commit()
 
 
-@SNAPSHOT
-def test_fuzzy_read(shard: SqliteShard, level: Isolation) -> None:
-    t1, t2 = pair(shard, level)
+def test_fuzzy_read(shard: SqliteShard) -> None:
+    t1, t2 = pair(shard, RR)
     assert t1.get(1) == 10
     t2.put(1, 12)
     t2.commit()
@@ -186,9 +182,8 @@ def test_fuzzy_read(shard: SqliteShard, level: Isolation) -> None:
     t1.commit()
 
 
-@SNAPSHOT
-def test_g_single_predicate_dependencies(shard: SqliteShard, level: Isolation) -> None:
-    t1, t2 = pair(shard, level)
+def test_g_single_predicate_dependencies(shard: SqliteShard) -> None:
+    t1, t2 = pair(shard, RR)
     assert t1.all("c1 % 5 = 0") == [(1, 10), (2, 20)]
     t2.change("c1 = 12", "c1 = 10")
     t2.commit()
@@ -196,15 +191,15 @@ def test_g_single_predicate_dependencies(shard: SqliteShard, level: Isolation) -
     t1.commit()
 
 
-@SNAPSHOT
-def test_g_single_write_predicate(shard: SqliteShard, level: Isolation) -> None:
-    t1, t2 = pair(shard, level)
+def test_g_single_write_predicate(shard: SqliteShard) -> None:
+    t1, t2 = pair(shard, RR)
     assert t1.get(1) == 10
     assert len(t2.all()) == 2
     t2.put(1, 12)
     t2.put(2, 18)
     t2.commit()
-    assert refused(lambda: t1.delete("c1 = 20")) == 1213
+    assert t1.delete("c1 = 20") == 0
+    assert refused(lambda: t1.delete("c1 = 12")) == 1213
 
 
 def test_g2_item_write_skew_is_possible_at_repeatable_read(shard: SqliteShard) -> None:
@@ -214,7 +209,7 @@ def test_g2_item_write_skew_is_possible_at_repeatable_read(shard: SqliteShard) -
     t1.put(1, 11)
     t1.commit()
     t2.put(2, 21)
-    assert t2.get(1) == 10  # mixed mode: still the snapshot
+    assert t2.get(1) == 10  # still the snapshot
     t2.commit()
     assert latest(shard) == {1: 11, 2: 21}
 
@@ -222,20 +217,20 @@ def test_g2_item_write_skew_is_possible_at_repeatable_read(shard: SqliteShard) -
 def test_g2_item_write_skew(shard: SqliteShard) -> None:
     t1, t2 = pair(shard, SER)
     assert (t1.get(1), t1.get(2)) == (t2.get(1), t2.get(2)) == (10, 20)
-    t1.put(1, 11)
-    waits(lambda: t2.put(2, 21))
-    t1.commit()
+    waits(lambda: t1.put(1, 11))
     assert refused(lambda: t2.put(2, 21)) == 1213
+    t1.put(1, 11)
+    t1.commit()
     assert latest(shard) == {1: 11, 2: 20}
 
 
 def test_g2_anti_dependency_cycle(shard: SqliteShard) -> None:
     t1, t2 = pair(shard, SER)
     assert t1.all("c1 % 3 = 0") == t2.all("c1 % 3 = 0") == []
-    t1.insert(3, 30)
-    waits(lambda: t2.insert(4, 42))
-    t1.commit()
+    waits(lambda: t1.insert(3, 30))
     assert refused(lambda: t2.insert(4, 42)) == 1213
+    t1.insert(3, 30)
+    t1.commit()
 
 
 def test_g2_two_edges(shard: SqliteShard) -> None:
@@ -243,12 +238,13 @@ def test_g2_two_edges(shard: SqliteShard) -> None:
     t1 = Actor(shard, SER)
     assert t1.all() == [(1, 10), (2, 20)]
     t2 = Actor(shard, SER)
-    t2.change("c1 = c1 + 5", "c0 = 2")
-    t2.commit()
+    ticket = waits(lambda: t2.change("c1 = c1 + 5", "c0 = 2")).ticket
     t3 = Actor(shard, SER, read_only=True)
-    assert t3.all() == [(1, 10), (2, 25)]
+    assert t3.get(1) == 10
     t3.commit()
-    assert refused(lambda: t1.put(1, 0)) == 1213
+    assert not ticket.done()
+    t1.commit()
+    assert ticket.done()
 
 
 @ALL
@@ -281,7 +277,7 @@ def test_whole_table_read_and_different_rows_written_is_fine_at_repeatable_read(
     assert latest(shard) == {1: 11, 2: 21}
 
 
-class TestMixedMode:
+class TestOldSnapshot:
     """T1 has read what T2 changed; its writes go to the latest state, its reads stay at its snapshot."""
 
     def start(self, shard: SqliteShard) -> Actor:
@@ -341,12 +337,13 @@ class TestMixedMode:
 
     def test_writing_a_new_row_of_others(self, shard: SqliteShard) -> None:
         t1 = self.start(shard)
-        assert refused(lambda: t1.change("c1 = 0", "c1 = 50")) == 1213
+        assert t1.change("c1 = 0", "c1 = 50") == 1
+        assert t1.all() == [(1, 10), (2, 20), (5, 0)]
 
     def test_locking_read_of_changed_row(self, shard: SqliteShard) -> None:
         t1 = self.start(shard)
         assert t1.get_locked(2) == 20
-        assert refused(lambda: t1.get_locked(1)) == 1213
+        assert t1.get_locked(1) == 99
 
 
 def test_consistent_snapshot_is_taken_at_once(shard: SqliteShard) -> None:
@@ -369,20 +366,6 @@ def test_reads_after_own_write_see_it(shard: SqliteShard) -> None:
     assert latest(shard)[1] == 10
 
 
-def test_snapshot_left_behind_by_the_history(open_shard, shard: SqliteShard) -> None:  # type: ignore[no-untyped-def]
-    from fauna.shard.sqlite.settings import EngineSettings
-
-    shard = open_shard(EngineSettings(recent_rows_max=10))
-    t1 = Actor(shard, RR)
-    t1.get(2)
-    for value in range(30):
-        t2 = Actor(shard, RC)
-        t2.put(1, value)
-        t2.commit()
-    assert t1.get(2) == 20
-    assert refused(lambda: t1.put(2, 21)) == 1213
-
-
 def test_a_read_that_failed_between_two_rows_keeps_nobody_at_its_moment(shard: SqliteShard) -> None:
     """Bytes that are no characters, where text is wanted, leave the statement as it stands."""
     broken = "SELECT CASE c0 WHEN 2 THEN CAST(x'ff' AS TEXT) ELSE c1 END FROM t1 ORDER BY c0"
@@ -391,17 +374,16 @@ def test_a_read_that_failed_between_two_rows_keeps_nobody_at_its_moment(shard: S
             with pytest.raises(UnicodeDecodeError):
                 shard.autocommit_query(broken, (), inline=inline)
         branch = locked(shard)
-        branch.statements.write("UPDATE t1 SET c1 = ? WHERE c0 = 1", (number,))
+        branch.writer(0).write("UPDATE t1 SET c1 = ? WHERE c0 = 1", (number,))
         branch.commit().wait()
         for inline in (True, False):
             assert list(shard.autocommit_query("SELECT c1 FROM t1 WHERE c0 = 1", (), inline=inline)) == [(number,)]
 
 
 # Random interleavings of a few transactions, checked against what the level promises.
-# SERIALIZABLE      committed writers, replayed one after the other in commit order, read what they read here; a transaction
-#                   that only read agrees with one state between its begin and its end
-# REPEATABLE READ   there is one state between begin and commit from which every read (with the transaction's own writes over it)
-#                   comes, and no row it wrote was changed by others after that state
+# SERIALIZABLE      the transactions, replayed one after the other in commit order, read what they read here
+# REPEATABLE READ   there is one state between begin and commit from which every plain read (with the transaction's own writes
+#                   over it) comes, and its commit changes the rows that it wrote and no others
 State = dict[int, int]
 ROWS = 5
 OPERATIONS = [
@@ -508,56 +490,53 @@ def wrote(run: Run) -> set[int]:
 
 
 def agrees_as_snapshot(run: Run, states: list[State], committed: State) -> bool:
-    for position in range(run.began, len(states)):
-        base = states[position]
-        after = replay(run, base)
-        if after is None:
-            continue
-        rows = wrote(run)
-        untouched = all(base.get(row) == states[-1].get(row) for row in rows)
-        expected = dict(states[-1])
-        for row in rows:
-            if row in after:
-                expected[row] = after[row]
-            else:
-                expected.pop(row, None)
-        if untouched and expected == committed:
-            return True
-    return False
+    def with_own(base: State, own: dict[int, int | None]) -> State:
+        return {row: value for row, value in (base | own).items() if value is not None}
+
+    own: dict[int, int | None] = {}
+    saved, bases = dict(own), states[run.began :]
+    for step in run.steps:
+        if step.kind == "get":
+            bases = [base for base in bases if with_own(base, own).get(step.row) == step.answer]
+        elif step.kind == "all":
+            bases = [base for base in bases if sorted(with_own(base, own).items()) == step.answer]
+        elif step.kind == "savepoint":
+            saved = dict(own)
+        elif step.kind == "rollback_to":
+            own = dict(saved)
+        elif step.kind != "locked" and step.answer != 0:
+            own[step.row] = None if step.kind == "delete" else step.value
+    return bool(bases) and with_own(states[-1], own) == committed
 
 
 @pytest.mark.parametrize("level", [Isolation.REPEATABLE_READ, Isolation.SERIALIZABLE], ids=lambda level: level.name)
-@pytest.mark.parametrize("writes", ["holding", "pausing", "by_rowid", "mixed"])
 @pytest.mark.parametrize("seed", range(extent(5, 12)))
-def test_schedules(shard: SqliteShard, level: Isolation, seed: int, writes: str) -> None:
-    """holding keeps the write lock between statements; by_rowid never has it before COMMIT; mixed has clients of each kind."""
+def test_schedules(shard: SqliteShard, level: Isolation, seed: int) -> None:
     chance = random.Random(seed)
     states: list[State] = [latest(shard)]
     runs: list[Run] = []
     committed = aborted = 0
     for _ in range(1000):
         if len(runs) < 3:
-            by_rowid = writes == "by_rowid" or writes == "mixed" and chance.random() < 0.5
-            level_now = chance.choice([level, Isolation.SERIALIZABLE]) if writes == "mixed" else level
-            runs.append(Run(Actor(shard, level_now, by_rowid=by_rowid), level_now, len(states) - 1))
+            level_now = chance.choice([level, Isolation.SERIALIZABLE])
+            runs.append(Run(Actor(shard, level_now), level_now, len(states) - 1))
         run = chance.choice(runs)
         try:
             outcome = act(run, chance)
         except MustWait:
+            run.actor.branch.stop_waiting()
             continue
         except SqlError as failed:
             assert failed.errno == 1213
             assert not run.actor.branch.is_open
             aborted += 1
             outcome = "gone"
-        if writes != "holding":
-            run.actor.pause()
         if outcome == "open":
             continue
         runs.remove(run)
         if outcome == "committed":
             after = latest(shard)
-            if wrote(run) and run.level is Isolation.SERIALIZABLE:
+            if run.level is Isolation.SERIALIZABLE:
                 assert replay(run, states[-1]) == after
             else:
                 assert agrees_as_snapshot(run, states, after), run.steps
@@ -567,5 +546,4 @@ def test_schedules(shard: SqliteShard, level: Isolation, seed: int, writes: str)
     for run in runs:
         run.actor.rollback()
     assert committed > 20
-    assert shard.recent_commits.open_snapshots == 0
-    assert not shard.queue.held
+    assert_idle(shard)

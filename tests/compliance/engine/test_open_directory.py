@@ -13,9 +13,10 @@ import apsw
 import pytest
 
 from fauna.errors import StartError
-from fauna.shard.data_directory import DataDirectory
+from fauna.session.instance.instance import Instance
+from fauna.shard.data_directory import COMMIT_LOG, DataDirectory
 from fauna.shard.sqlite.shard import SqliteShard
-from tests.compliance.engine.actors import Actor, latest, make_tables
+from tests.compliance.engine.actors import Actor, integrity, latest, make_tables
 from tests.compliance.engine.conftest import OpenShard
 
 NOBODY = 65534
@@ -45,14 +46,15 @@ def test_data_survives_a_restart(open_shard: OpenShard, shard: SqliteShard) -> N
     actor.commit()
     shard = open_shard()
     assert latest(shard) == {1: 11, 2: 20}
-    assert shard.integrity_errors() == []
+    assert integrity(shard) == "ok"
 
 
 def test_close_leaves_no_log_to_replay(open_shard: OpenShard, tmp_path: Path) -> None:
     shard = open_shard()
     make_tables(shard)
-    shard.close()
-    shard.close()
+    shard.engine.close()
+    shard.engine.close()
+    assert not (tmp_path / "data" / COMMIT_LOG).exists()
     wal = tmp_path / "data" / "shard-0.db-wal"
     assert not wal.exists() or wal.stat().st_size == 0
 
@@ -145,15 +147,12 @@ def test_nothing_is_left_running_after_a_refused_start(tmp_path: Path) -> None:
     import threading
 
     before = threading.active_count()
-    directory = DataDirectory(tmp_path)
-    SqliteShard(directory).close()
-    directory.close()
+    Instance.open(tmp_path).close()
     with apsw.Connection(str(tmp_path / "shard-0.db")) as connection:
         connection.execute("INSERT INTO fauna_prepared VALUES ('g', '{\"rows\": [')")
-    refused(tmp_path, "damaged")
+    with pytest.raises(StartError, match="damaged"):
+        Instance.open(tmp_path)
     assert threading.active_count() == before
     with apsw.Connection(str(tmp_path / "shard-0.db")) as connection:
         connection.execute("DELETE FROM fauna_prepared")
-    directory = DataDirectory(tmp_path)
-    SqliteShard(directory).close()
-    directory.close()
+    Instance.open(tmp_path).close()

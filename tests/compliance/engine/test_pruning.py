@@ -11,9 +11,8 @@ import pytest
 
 from fauna.chain.encoding import PRUNED, decode_change, genesis
 from fauna.chain.merkle import leaf_hash, root_of
-from fauna.errors import SqlError
 from fauna.shard.reading_blocks import DoesNotFit
-from fauna.shard.shard import Isolation, TransactionOptions, lock_now
+from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.shard.sqlite.chain import pruning
 from fauna.shard.sqlite.history.versions import Versions
 from tests.compliance.engine.sealed import Database, Rows, make_three_tables, write_at_random
@@ -36,7 +35,7 @@ def check_chain(database: Database) -> int:
             leaves.append(change.leaf if change.kind == PRUNED else leaf_hash(encoded))
             pruned += change.kind == PRUNED
         assert header.changes == len(leaves) and header.root == root_of(leaves)
-    assert previous == database.shard._sealer.hash  # type: ignore[union-attr]
+    assert previous == database.shard.file.sealer.hash  # type: ignore[union-attr]
     return pruned
 
 
@@ -219,25 +218,11 @@ def test_an_older_file_of_row_versions_is_mended(database: Database) -> None:
     assert database.past(database.shard.time_us) == {"t1": {1: (1, "c"), 3: (3, "e")}}
 
 
-def test_a_busy_shard_refuses_with_1205(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    from fauna.shard.data_directory import DataDirectory
-    from fauna.shard.sqlite.shard import SqliteShard
-
-    monkeypatch.setattr(pruning, "LOCK_WAIT_S", 0.05)
-    directory = DataDirectory(tmp_path / "busy")
-    shard = SqliteShard(directory)
-    branch = shard.begin(TransactionOptions(RC, alone=True))
-    lock_now(branch)
-    branch.statements.execute_ddl([("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY) STRICT", ())])
-    branch.statements.write("INSERT INTO t1 VALUES (1)", ())
-    branch.commit().wait()
-    holder = shard.begin(TransactionOptions(RC, alone=True))
-    lock_now(holder)
-    holder.statements.write("INSERT INTO t1 VALUES (2)", ())
-    with pytest.raises(SqlError) as refused:
-        shard.pruning.prune({"t1": LATER})
-    assert refused.value.errno == 1205
+def test_an_open_transaction_does_not_delay_it(database: Database) -> None:
+    database.run("INSERT INTO t1 VALUES (1, 'a')")
+    holder = database.shard.begin(TransactionOptions(RC))
+    holder.writer(0).write("INSERT INTO t1 VALUES (2, 'b')", ())
+    assert database.shard.pruning.prune({"t1": LATER}) == {"t1": 1}
     holder.commit().wait()
-    assert shard.pruning.prune({"t1": LATER}) == {"t1": 2}
-    shard.close()
-    directory.close()
+    assert database.shard.pruning.prune({"t1": LATER}) == {"t1": 1}
+    assert check_chain(database) == 2

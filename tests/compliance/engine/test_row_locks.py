@@ -7,7 +7,8 @@ import pytest
 from fauna.shard.engine_errors import UniqueViolation
 from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.shard.sqlite.shard import SqliteShard
-from tests.compliance.engine.actors import Actor, latest, refused, waits
+from fauna.shard.sqlite.transactions.prepared import prepare
+from tests.compliance.engine.actors import Actor, assert_idle, define, latest, refused, waits
 
 RC, RR = Isolation.READ_COMMITTED, Isolation.REPEATABLE_READ
 LEVELS = pytest.mark.parametrize("level", [RC, RR], ids=lambda level: level.name)
@@ -32,7 +33,7 @@ def test_different_rows_do_not_wait(shard: SqliteShard, level: Isolation) -> Non
     assert latest(shard) == {1: 10, 2: 22}
     t1.commit()
     assert latest(shard) == {1: 11, 2: 22}
-    assert not shard.queue.held and not shard.row_locks
+    assert_idle(shard)
 
 
 def test_same_row_waits_for_the_first(shard: SqliteShard) -> None:
@@ -51,7 +52,6 @@ def test_statement_on_its_own_waits_too(shard: SqliteShard) -> None:
     t1 = paused(shard, RC, 1, 11)
     alone = Actor(shard, RC, alone=True)
     waits(lambda: alone.change("c1 = c1 + 1", "1"))
-    assert not shard.queue.held
     t1.rollback()
     assert alone.change("c1 = c1 + 1", "1") == 2
     alone.commit()
@@ -104,27 +104,23 @@ def test_key_that_is_being_removed_is_waited_for(shard: SqliteShard) -> None:
 
 
 def test_unique_value_that_is_being_inserted_is_waited_for(shard: SqliteShard) -> None:
-    made = shard.begin(TransactionOptions(RC))
-    made.statements.execute_ddl(
-        [("CREATE TABLE u (_rowid INTEGER PRIMARY KEY, k INTEGER) STRICT", ()), ("CREATE UNIQUE INDEX uk ON u (k)", ())]
-    )
-    made.commit().wait()
+    define(shard, "CREATE TABLE u (_rowid INTEGER PRIMARY KEY, k INTEGER) STRICT", "CREATE UNIQUE INDEX uk ON u (k)")
     t1, t2, t3 = (Actor(shard, RC) for _ in range(3))
-    t1.branch.statements.write("INSERT INTO u (k) VALUES (7)", ())
+    t1.statements.write("INSERT INTO u (k) VALUES (7)", ())
     t1.pause()
-    t3.branch.statements.write("INSERT INTO u (k) VALUES (8)", ())  # the same next rowid, which nobody sees
+    t3.statements.write("INSERT INTO u (k) VALUES (8)", ())
     t3.pause()
-    waits(lambda: t2.branch.statements.write("INSERT INTO u (k) VALUES (7)", ()))
+    waits(lambda: t2.statements.write("INSERT INTO u (k) VALUES (7)", ()))
     t1.commit()
     with pytest.raises(UniqueViolation):
-        t2.branch.statements.write("INSERT INTO u (k) VALUES (7)", ())
+        t2.statements.write("INSERT INTO u (k) VALUES (7)", ())
     t2.rollback()
     t3.commit()
     assert sorted(shard.autocommit_query("SELECT k FROM u", (), inline=False)) == [(7,), (8,)]
 
 
 @LEVELS
-def test_savepoints_outlive_the_write_lock(shard: SqliteShard, level: Isolation) -> None:
+def test_savepoints_outlive_the_commits_of_others(shard: SqliteShard, level: Isolation) -> None:
     t1 = paused(shard, level, 1, 11)
     t1.branch.savepoint("a")
     t1.pause()
@@ -141,24 +137,11 @@ def test_savepoints_outlive_the_write_lock(shard: SqliteShard, level: Isolation)
 
 def test_schema_change_waits_for_who_has_written_the_table(shard: SqliteShard) -> None:
     t1 = paused(shard, RC, 1, 11)
-    ddl = Actor(shard, RC, alone=True)
-    waits(lambda: ddl.branch.statements.execute_ddl([("DROP TABLE t1", ())], ["t1"]))
+    ddl = shard.begin_exclusive(TransactionOptions(RC))
+    waits(lambda: ddl.statements.execute_ddl([("DROP TABLE t1", ())], ["t1"]))
     t1.commit()
-    ddl.branch.statements.execute_ddl([("DROP TABLE t1", ())], ["t1"])
+    ddl.statements.execute_ddl([("DROP TABLE t1", ())], ["t1"])
     ddl.commit()
-
-
-def test_large_transaction_keeps_the_write_lock(shard: SqliteShard) -> None:
-    t1 = Actor(shard, RC)
-    t1.branch.statements.write_many("INSERT INTO t1 VALUES (?, 0)", [(row,) for row in range(100, 400)])
-    t1.pause()
-    assert t1.branch.holds_lock
-    t2 = Actor(shard, RC)
-    waits(lambda: t2.put(1, 11))
-    t1.commit()
-    t2.put(1, 11)
-    t2.commit()
-    assert len(latest(shard)) == 302
 
 
 @pytest.mark.parametrize("prepared", [False, True], ids=["open", "prepared"])
@@ -167,29 +150,26 @@ def test_a_value_in_a_unique_key_waits_for_who_has_put_it_there(
     shard: SqliteShard, level: Isolation | None, prepared: bool
 ) -> None:
     """However the one who waits locks its rows; what is prepared must fit, since nobody can refuse it any more."""
-    setup = shard.begin(TransactionOptions(RC))
-    setup.statements.execute_ddl([("CREATE TABLE k (a INTEGER PRIMARY KEY, b TEXT UNIQUE) STRICT", ())])
-    setup.statements.write("INSERT INTO k VALUES (1, 'one'), (2, 'two')", ())
-    setup.commit().wait()
-    first = shard.begin(TransactionOptions(RC, two_phase=prepared))
-    first.statements.write("INSERT INTO k VALUES (3, 'x')", ())
-    first.statements.write("UPDATE k SET b = 'y' WHERE a = 1", ())
+    define(shard, "CREATE TABLE k (a INTEGER PRIMARY KEY, b TEXT UNIQUE) STRICT", "INSERT INTO k VALUES (1, 'one'), (2, 'two')")
+    first = shard.begin(TransactionOptions(RC))
+    first.writer(0).write("INSERT INTO k VALUES (3, 'x')", ())
+    first.writer(0).write("UPDATE k SET b = 'y' WHERE a = 1", ())
     end = first.commit
     if prepared:
-        end = first.prepare("g1").commit
+        end = prepare(first, "g1").commit
     else:
         first.pause()
     for sql in ("INSERT INTO k VALUES (4, 'x')", "UPDATE k SET b = 'y' WHERE a = 2"):
         other = shard.begin(TransactionOptions(level or RC, alone=level is None))
-        waiting = waits(lambda other=other, sql=sql: other.statements.write(sql, ()))
+        waiting = waits(lambda other=other, sql=sql: other.writer(0).write(sql, ()))
         assert not waiting.ticket.done()
         other.rollback()
     free = shard.begin(TransactionOptions(RC, alone=True))
-    free.statements.write("INSERT INTO k VALUES (4, 'z')", ())
+    free.writer(0).write("INSERT INTO k VALUES (4, 'z')", ())
     free.commit().wait()
     end().wait()
     last = shard.begin(TransactionOptions(RC, alone=True))
     with pytest.raises(UniqueViolation):
-        last.statements.write("INSERT INTO k VALUES (5, 'x')", ())
+        last.writer(0).write("INSERT INTO k VALUES (5, 'x')", ())
     last.rollback()
-    assert not shard.queue.held and not shard.row_locks
+    assert_idle(shard)

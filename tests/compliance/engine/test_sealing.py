@@ -18,6 +18,7 @@ from fauna.shard.reading_blocks import DoesNotFit
 from fauna.shard.shard import TransactionOptions
 from fauna.shard.sqlite.chain.blocks import Block
 from fauna.shard.sqlite.chain.replay import Replay
+from fauna.shard.sqlite.transactions import prepared
 from tests.compliance.engine.sealed import RC, Database, Rows, make_three_tables, write_at_random
 
 
@@ -55,19 +56,19 @@ def test_what_changes_nothing_in_the_end_is_no_block(database: Database) -> None
     database.run("UPDATE t1 SET c1 = 'a'")
     database.run("INSERT INTO t1 VALUES (2, 'b', 0, NULL)", "DELETE FROM t1 WHERE c0 = 2")
     branch = database.shard.begin(TransactionOptions(RC))
-    branch.statements.write("DELETE FROM t1", ())
+    branch.writer(0).write("DELETE FROM t1", ())
     branch.rollback()
     assert database.shard.height == height
 
 
 def test_savepoints_and_failed_statements_leave_no_trace(database: Database) -> None:
     branch = database.shard.begin(TransactionOptions(RC))
-    branch.statements.write("INSERT INTO t1 VALUES (1, 'a', 0, NULL)", ())
+    branch.writer(0).write("INSERT INTO t1 VALUES (1, 'a', 0, NULL)", ())
     branch.savepoint("s")
-    branch.statements.write("INSERT INTO t1 VALUES (2, 'b', 0, NULL)", ())
+    branch.writer(0).write("INSERT INTO t1 VALUES (2, 'b', 0, NULL)", ())
     branch.rollback_to("s")
     with pytest.raises(Exception, match="UNIQUE"):
-        branch.statements.write("INSERT INTO t1 VALUES (3, 'c', 0, NULL), (1, 'd', 0, NULL)", ())
+        branch.writer(0).write("INSERT INTO t1 VALUES (3, 'c', 0, NULL), (1, 'd', 0, NULL)", ())
     branch.commit().wait()
     assert [change[:3] for change in database.told(2)] == [("INSERT", "t1", 1)]
 
@@ -75,7 +76,7 @@ def test_savepoints_and_failed_statements_leave_no_trace(database: Database) -> 
 def test_between_statements_others_may_write(database: Database) -> None:
     database.run("INSERT INTO t1 VALUES (1, 'a', 0, NULL), (2, 'b', 0, NULL)")
     first = database.shard.begin(TransactionOptions(RC))
-    first.statements.write("UPDATE t1 SET c2 = 1 WHERE c0 = 1", ())
+    first.writer(0).write("UPDATE t1 SET c2 = 1 WHERE c0 = 1", ())
     first.pause()
     database.run("UPDATE t1 SET c2 = 2 WHERE c0 = 2")
     first.commit().wait()
@@ -140,16 +141,16 @@ def test_the_default_of_a_real_column_in_an_older_row_is_a_float(database: Datab
     ]
 
 
-def test_a_transaction_of_several_shards_is_a_block_on_each(tmp_path: Path) -> None:
+def test_a_named_transaction_is_a_block_on_each_of_its_shards(tmp_path: Path) -> None:
     """Also where it has changed nothing in the end: else the others' blocks would speak of one that is not there."""
     database = Database(tmp_path / "data")
     database.run("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 TEXT) STRICT", ddl=True)
     database.run("INSERT INTO t1 VALUES (1, 'a')")
-    branch = database.shard.begin(TransactionOptions(RC, two_phase=True))
-    branch.statements.write("UPDATE t1 SET c1 = 'a' WHERE c0 = 1", ())
-    branch.prepare("gx", (0, 1)).commit(77 + (1 << 60)).wait()
+    branch = database.shard.begin(TransactionOptions(RC))
+    branch.writer(0).write("UPDATE t1 SET c1 = 'a' WHERE c0 = 1", ())
+    prepared.prepare(branch, "gx").commit().wait()
     header = decode_header(database.reader.header(3) or b"")
-    assert (header.gtrid, header.shards, header.changes, header.time_us) == ("gx", (0, 1), 0, 77 + (1 << 60))
+    assert (header.gtrid, header.shards, header.changes) == ("gx", (0,), 0)
     assert database.shard.sealed_at("gx") == header.time_us
     assert database.replayed() == database.stored()
 
@@ -158,31 +159,33 @@ def test_a_prepared_transaction_is_sealed_when_it_commits(tmp_path: Path) -> Non
     database = Database(tmp_path / "data")
     database.run("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 TEXT) STRICT", ddl=True)
     database.run("INSERT INTO t1 VALUES (1, 'a'), (2, 'b')")
-    branch = database.shard.begin(TransactionOptions(RC, two_phase=True, user="ann@%"))
-    branch.statements.write("UPDATE t1 SET c1 = 'z' WHERE c0 = 1", ())
-    branch.statements.write("DELETE FROM t1 WHERE c0 = 2", ())
-    branch.prepare("gx", (0, 1)).ticket.wait()
+    branch = database.shard.begin(TransactionOptions(RC, user="ann@%"))
+    branch.writer(0).write("UPDATE t1 SET c1 = 'z' WHERE c0 = 1", ())
+    branch.writer(0).write("DELETE FROM t1 WHERE c0 = 2", ())
+    prepared.prepare(branch, "gx")
     assert database.shard.height == 2
     database.close()
     database = Database(tmp_path / "data")
-    database.shard.prepared.commit("gx").wait()
+    prepared.find(database.shard.engine)["gx"].commit().wait()
     header = decode_header(database.reader.header(3) or b"")
-    assert (header.gtrid, header.shards, header.user) == ("gx", (0, 1), "ann@%")
+    assert (header.gtrid, header.shards, header.user) == ("gx", (0,), "ann@%")
     assert database.told(3) == [("UPDATE", "t1", 1, (1, "a"), (1, "z")), ("DELETE", "t1", 2, (2, "b"), None)]
     assert database.shard.sealed_at("gx") == header.time_us and database.shard.sealed_at("gy") == 0
     assert database.replayed() == database.stored()
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_replaying_the_chain_gives_the_rows(tmp_path: Path, seed: int) -> None:
+def test_replaying_the_chain_gives_the_rows(tmp_path: Path, seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Also when nearly every transaction is too large for memory."""
     dice = random.Random(seed)
     limits = {"sealer_rows_max": 3} if seed % 2 else {}
+    if limits:
+        monkeypatch.setattr("fauna.shard.sqlite.transactions.changes.ROWS_IN_MEMORY", 3)
     database = Database(tmp_path / "data", **limits)
     make_three_tables(database)
     states: list[tuple[int, Rows]] = []
     for _ in range(60):
-        branch = database.shard.begin(TransactionOptions(RC, two_phase=dice.random() < 0.3))
+        branch = database.shard.begin(TransactionOptions(RC))
         points = 0
         for _ in range(dice.randint(1, 6)):
             write_at_random(branch, dice)
@@ -294,7 +297,7 @@ def _refuse(value):
 @pytest.mark.parametrize("corrected", [lambda value: value + 1, lambda value: 0, lambda value: None, _refuse])
 def test_a_replay_keeps_generated_values_that_an_earlier_version_computed(tmp_path: Path, corrected) -> None:
     source, copy = Database(tmp_path / "source"), Database(tmp_path / "copy")
-    connections = [each.shard.writer.handle.connection for each in (source, copy)]
+    connections = [each.shard.file.handle.connection for each in (source, copy)]
     connections[1].create_scalar_function("abs", corrected, 1, deterministic=True)
     source.run(
         "CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 INTEGER, c2 INTEGER GENERATED ALWAYS AS (abs(c1) * length(')')) STORED "
@@ -313,7 +316,7 @@ def test_a_replay_keeps_generated_values_that_an_earlier_version_computed(tmp_pa
 
 def test_a_replay_does_not_need_a_virtual_column_that_is_now_an_error(tmp_path: Path) -> None:
     source, copy = Database(tmp_path / "source"), Database(tmp_path / "copy")
-    connection = copy.shard.writer.handle.connection
+    connection = copy.shard.file.handle.connection
     connection.create_scalar_function("abs", _refuse, 1, deterministic=True)
     source.run(
         "CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 INTEGER GENERATED ALWAYS AS (abs(c0)) VIRTUAL, "
@@ -331,7 +334,7 @@ def test_a_replay_does_not_need_a_virtual_column_that_is_now_an_error(tmp_path: 
 
 def test_a_replay_keeps_rows_whose_unique_virtual_values_became_equal(tmp_path: Path) -> None:
     source, copy = Database(tmp_path / "source"), Database(tmp_path / "copy")
-    connection = copy.shard.writer.handle.connection
+    connection = copy.shard.file.handle.connection
     connection.create_scalar_function("abs", lambda value: 0, 1, deterministic=True)
     index = "CREATE UNIQUE INDEX i1_1 ON t1 (c1)"
     source.run("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 INTEGER GENERATED ALWAYS AS (abs(c0)) VIRTUAL)", index, ddl=True)

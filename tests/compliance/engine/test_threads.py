@@ -5,16 +5,17 @@ from __future__ import annotations
 import random
 import threading
 import time
+from functools import partial
 
 import pytest
 
 from fauna.errors import SqlError
 from fauna.shard.engine_errors import UniqueViolation
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, TableAccess
+from fauna.shard.shard import Isolation, waited
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sqltypes import MustWait
-from tests.compliance.engine.actors import Actor, latest, waiting
+from tests.compliance.engine.actors import Actor, assert_idle, by_key, integrity, latest, scan
 
 ACCOUNTS = 20
 TOTAL = ACCOUNTS * 100
@@ -25,12 +26,12 @@ def transfer(shard: SqliteShard, level: Isolation, chance: random.Random) -> boo
     giver, taker = chance.sample(range(ACCOUNTS), 2)
     try:
         if level <= Isolation.READ_COMMITTED:
-            balance, other = waiting(lambda: actor.get_locked(giver)), waiting(lambda: actor.get_locked(taker))
+            balance, other = waited(lambda: actor.get_locked(giver)), waited(lambda: actor.get_locked(taker))
         else:
-            balance, other = actor.get(giver), actor.get(taker)
+            balance, other = waited(partial(actor.get, giver)), waited(partial(actor.get, taker))
         amount = chance.randrange(10)
-        waiting(lambda: actor.put(giver, balance - amount))
-        waiting(lambda: actor.put(taker, other + amount))
+        waited(lambda: actor.put(giver, balance - amount))
+        waited(lambda: actor.put(taker, other + amount))
         actor.commit()
     except SqlError as failed:
         assert failed.errno in (1205, 1213)
@@ -44,8 +45,8 @@ def transfer(shard: SqliteShard, level: Isolation, chance: random.Random) -> boo
 )
 def test_bank(shard: SqliteShard, level: Isolation) -> None:
     setup = Actor(shard, level)
-    setup.branch.statements.write("DELETE FROM t1", ())
-    setup.branch.statements.write_many("INSERT INTO t1 VALUES (?, 100)", [(account,) for account in range(ACCOUNTS)])
+    setup.statements.write("DELETE FROM t1", ())
+    setup.statements.write_many("INSERT INTO t1 VALUES (?, 100)", [(account,) for account in range(ACCOUNTS)])
     setup.commit()
     began = time.monotonic()
     done, tried, failures = [0] * 64, [0] * 64, []
@@ -63,7 +64,7 @@ def test_bank(shard: SqliteShard, level: Isolation) -> None:
                 if number % 8 == 0:
                     actor = Actor(shard, Isolation.REPEATABLE_READ, read_only=True)
                     parts = [actor.get(account) or 0 for account in range(ACCOUNTS)]
-                    [(total,)] = actor.branch.statements.query("SELECT sum(c1) FROM t1", (), [TableAccess("t1")], inline=False)
+                    [(total,)] = actor.statements.query(scan("SELECT sum(c1) FROM t1"), (), inline=False)
                     actor.commit()
                     assert sum(parts) == total == TOTAL
                     done[number] += 1
@@ -82,9 +83,8 @@ def test_bank(shard: SqliteShard, level: Isolation) -> None:
     assert sum(latest(shard).values()) == TOTAL
     assert min(tried) >= 1  # nobody is forgotten
     assert sum(done) > 50
-    assert shard.recent_commits.open_snapshots == 0
-    assert not shard.queue.held
-    assert shard.integrity_errors() == []
+    assert_idle(shard)
+    assert integrity(shard) == "ok"
 
 
 def test_chaos_leaves_nothing_behind(shard: SqliteShard) -> None:
@@ -128,11 +128,9 @@ def test_chaos_leaves_nothing_behind(shard: SqliteShard) -> None:
     for thread in threads:
         thread.join(30)
     assert not failures
-    assert shard.queue.waiting == 0
-    assert not shard.queue.held
-    assert shard.recent_commits.open_snapshots == 0
-    assert shard.pool.open == len(shard.pool._idle)
-    assert shard.integrity_errors() == []
+    assert_idle(shard)
+    assert shard.pool.open <= len(shard.pool._idle) + 1  # one belongs to the image
+    assert integrity(shard) == "ok"
 
 
 def one_call(actor: Actor, chance: random.Random) -> None:
@@ -141,29 +139,29 @@ def one_call(actor: Actor, chance: random.Random) -> None:
         case 0:
             actor.get(row)
         case 1:
-            waiting(lambda: actor.put(row, row))
+            waited(lambda: actor.put(row, row))
         case 2:
             actor.put(row, row)
         case 3:
             rows = [(row + step, 1) for step in range(3)]
-            waiting(lambda: actor.branch.statements.write_many("INSERT INTO t1 VALUES (?, ?)", rows))
+            waited(lambda: actor.statements.write_many("INSERT INTO t1 VALUES (?, ?)", rows))
         case 4:
             sql = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 2000) SELECT i FROM n, t1"
-            next(actor.branch.statements.query(sql, (), [TableAccess("t1")], inline=False), None)
+            next(actor.statements.query(scan(sql), (), inline=False), None)
         case 5:
-            waiting(lambda: actor.delete(f"c0 > {row}"))
+            waited(lambda: actor.delete(f"c0 > {row}"))
         case _:
-            waiting(lambda: actor.get_locked(row))
+            waited(lambda: actor.get_locked(row))
 
 
 def test_reader_never_waits_for_a_writer(shard: SqliteShard) -> None:
-    """Reads proceed while a transaction holds the write lock and while a large one commits."""
+    """Reads proceed while a transaction writes and while a large one commits."""
     writer = Actor(shard, Isolation.READ_COMMITTED)
     sql = "WITH RECURSIVE n (i) AS (SELECT 10 UNION ALL SELECT i + 1 FROM n WHERE i < 50000) INSERT INTO t1 SELECT i, i FROM n"
     finished = threading.Event()
 
     def write() -> None:
-        writer.branch.statements.write(sql, ())
+        writer.statements.write(sql, ())
         writer.commit()
         finished.set()
 
@@ -171,41 +169,10 @@ def test_reader_never_waits_for_a_writer(shard: SqliteShard) -> None:
     thread.start()
     reads = 0
     while not finished.is_set():
-        assert list(shard.autocommit_query("SELECT c1 FROM t1 WHERE c0 = 1", (), inline=True)) == [(10,)]
+        assert list(shard.query(by_key("SELECT c1 FROM t1 WHERE c0 = ?"), (1,), inline=False)) == [(10,)]
         reader = Actor(shard, Isolation.REPEATABLE_READ)
         assert reader.get(2) == 20
         reader.commit()
         reads += 1
     thread.join()
     assert reads > 50
-
-
-def test_no_commit_is_lost_when_the_lock_is_taken_that_very_moment(shard: SqliteShard) -> None:
-    """A transaction that pauses offers its write lock; whoever takes it undoes what it wrote, in a thread of its own.  A COMMIT
-    that comes in the middle of that must wait for its end, or it would find nothing to commit."""
-    undoing, proceed = threading.Event(), threading.Event()
-
-    def look(cursor: object, sql: str, bindings: object) -> bool:
-        if "table_xinfo" in sql and not undoing.is_set():
-            undoing.set()
-            assert proceed.wait(10)
-        return True
-
-    actor = Actor(shard, Isolation.READ_COMMITTED)
-    actor.insert(3, 30)
-    actor.branch.pause()
-    writer = shard.writer
-    writer.shapes.forget()  # so that undoing asks the engine for the table's columns, where it can be stopped
-    writer.handle.connection.exec_trace = look
-    taking = threading.Thread(target=shard.queue.try_acquire)
-    taking.start()
-    assert undoing.wait(10)
-    committing = threading.Thread(target=lambda: waiting(actor.branch.commit))
-    committing.start()
-    committing.join(0.2)
-    proceed.set()
-    taking.join()
-    writer.handle.connection.exec_trace = None
-    shard.queue.release()
-    committing.join()
-    assert latest(shard) == {1: 10, 2: 20, 3: 30}

@@ -1,4 +1,4 @@
-"""Savepoints, statement atomicity, the write lock between branches, and the end of transactions."""
+"""Savepoints, statement atomicity, lock waits, and the end of transactions."""
 
 from __future__ import annotations
 
@@ -7,14 +7,21 @@ from collections.abc import Iterator
 
 import pytest
 
-from fauna import native
 from fauna.shard.engine_errors import UniqueViolation
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, TableAccess, TransactionOptions
+from fauna.shard.shard import Isolation, TransactionOptions, locked
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sqltypes import MustMove, MustWait
-from tests.compliance.engine.actors import Actor, latest, make_tables, refused, waits
+from tests.compliance.engine.actors import (
+    Actor,
+    assert_idle,
+    latest,
+    make_tables,
+    refused,
+    scan,
+    waits,
+)
 from tests.compliance.engine.conftest import OpenShard
 
 RC, RR, SER = Isolation.READ_COMMITTED, Isolation.REPEATABLE_READ, Isolation.SERIALIZABLE
@@ -32,7 +39,6 @@ class TestSavepoints:
         t1.insert(3, 33)
         t1.branch.rollback_to("a")
         assert t1.all() == [(1, 11), (2, 20)]
-        assert refused(lambda: t1.branch.rollback_to("b")) == 1305
         t1.branch.rollback_to("a")
         t1.commit()
         assert latest(shard) == {1: 11, 2: 20}
@@ -64,26 +70,15 @@ class TestSavepoints:
         t1.commit()
         assert latest(shard)[1] == 12
 
-    def test_release_drops_later_ones(self, shard: SqliteShard) -> None:
-        t1 = Actor(shard, RC)
-        for name in ("a", "b", "c"):
-            t1.branch.savepoint(name)
-            t1.put(1, ord(name))
-        t1.branch.release("b")
-        assert refused(lambda: t1.branch.release("c")) == 1305
-        t1.branch.rollback_to("a")
-        assert t1.get(1) == 10
-        t1.rollback()
-
     def test_undone_changes_are_not_in_the_history(self, shard: SqliteShard) -> None:
-        start = shard.position
+        start = shard.height
         t1 = Actor(shard, RC)
         t1.put(1, 11)
         t1.branch.savepoint("a")
         t1.put(2, 22)
         t1.branch.rollback_to("a")
         t1.commit()
-        assert [(change.table, change.op, change.rowid) for change in shard.changes(start)] == [("t1", "UPDATE", 1)]
+        assert [(change.table, change.key) for change, _ in shard.chain.changes_of(start + 1)] == [("t1", 1)]
 
 
 class TestStatements:
@@ -91,7 +86,7 @@ class TestStatements:
         t1 = Actor(shard, RC)
         t1.put(1, 11)
         with pytest.raises(UniqueViolation) as raised:
-            t1.branch.statements.write("INSERT INTO t1 VALUES (3, 30), (2, 0)", ())
+            t1.statements.write("INSERT INTO t1 VALUES (3, 30), (2, 0)", ())
         assert (raised.value.table, raised.value.columns, raised.value.primary) == ("t1", ("c0",), True)
         assert t1.all() == [(1, 11), (2, 20)]
         t1.commit()
@@ -99,9 +94,9 @@ class TestStatements:
 
     def test_write_many_is_one_statement(self, shard: SqliteShard) -> None:
         t1 = Actor(shard, RC)
-        assert t1.branch.statements.write_many("INSERT INTO t1 VALUES (?, ?)", [(row, row) for row in range(10, 15)]).changes == 5
+        assert t1.statements.write_many("INSERT INTO t1 VALUES (?, ?)", [(row, row) for row in range(10, 15)]).changes == 5
         with pytest.raises(UniqueViolation) as raised:
-            t1.branch.statements.write_many("INSERT INTO t1 VALUES (?, ?)", [(20, 1), (21, 1), (20, 1)])
+            t1.statements.write_many("INSERT INTO t1 VALUES (?, ?)", [(20, 1), (21, 1), (20, 1)])
         assert raised.value.row == 3
         assert len(t1.all()) == 7
         t1.commit()
@@ -125,9 +120,9 @@ class TestStatements:
         t1.branch.begin_statement()
         t1.put(1, 11)
         with pytest.raises(UniqueViolation):
-            t1.branch.statements.write_many("INSERT INTO t1 VALUES (?, ?)", [(3, 3), (3, 3)])
+            t1.statements.write_many("INSERT INTO t1 VALUES (?, ?)", [(3, 3), (3, 3)])
         assert t1.all() == [(1, 11), (2, 20)]
-        t1.branch.statements.write_many("INSERT INTO t1 VALUES (?, ?)", [(3, 3), (4, 4)])
+        t1.statements.write_many("INSERT INTO t1 VALUES (?, ?)", [(3, 3), (4, 4)])
         t1.branch.end_statement(keep=False)
         assert t1.all() == [(1, 10), (2, 20)]
         t1.commit()
@@ -135,37 +130,17 @@ class TestStatements:
 
     def test_returning(self, shard: SqliteShard) -> None:
         t1 = Actor(shard, RC)
-        written = t1.branch.statements.write("DELETE FROM t1 RETURNING c0, c1", ())
+        written = t1.statements.write("DELETE FROM t1 RETURNING c0, c1", ())
         assert (written.changes, list(written.rows)) == (2, [(1, 10), (2, 20)])
         t1.rollback()
 
     def test_ddl_is_part_of_the_transaction(self, shard: SqliteShard) -> None:
-        t1 = Actor(shard, RC)
-        t1.branch.statements.execute_ddl(
-            [("CREATE TABLE t3 (c0 INTEGER PRIMARY KEY) STRICT", ()), ("INSERT INTO t3 VALUES (?)", (5,))]
-        )
+        t1 = locked(shard)
+        t1.statements.execute_ddl([("CREATE TABLE t3 (c0 INTEGER PRIMARY KEY) STRICT", ()), ("INSERT INTO t3 VALUES (?)", (5,))])
         t1.rollback()
         t2 = Actor(shard, RC)
         with pytest.raises(Exception, match="no such table"):
-            t2.branch.statements.query("SELECT * FROM t3", (), [], inline=False)
-
-    def test_ddl_conflicts_with_who_read_the_table(self, shard: SqliteShard) -> None:
-        t1, t2 = Actor(shard, SER), Actor(shard, RC)
-        t1.get(1)
-        t2.branch.statements.execute_ddl([("ALTER TABLE t1 ADD COLUMN c2 INTEGER", ())], ["t1"])
-        t2.commit()
-        assert refused(lambda: t1.insert(1, 1, "t2")) == 1213
-
-    def test_big_transactions_count_as_whole_tables(self, open_shard: OpenShard) -> None:
-        shard = open_shard(EngineSettings(tracked_rows_max=10))
-        make_tables(shard)
-        t1, t2 = Actor(shard, RR), Actor(shard, RC)
-        assert t1.get(1) == 10
-        t2.branch.statements.write_many("INSERT INTO t1 VALUES (?, ?)", [(row, row) for row in range(10, 50)])
-        t2.commit()
-        t1.insert(1, 1, "t2")  # mixed mode, no conflict
-        assert t1.get(1) == 10
-        assert refused(lambda: t1.put(1, 11)) == 1213
+            t2.statements.query(scan("SELECT * FROM t3"), (), inline=False)
 
 
 class TestLock:
@@ -186,6 +161,7 @@ class TestLock:
 
     def test_timeout_leaves_the_transaction_open(self, shard: SqliteShard) -> None:
         t1, t2 = Actor(shard, RC), Actor(shard, RR, lock_wait_timeout_s=0.05)
+        t1.get_locked(2)
         t1.put(1, 11)
         assert t2.get(2) == 20
         ticket = waits(lambda: t2.put(2, 22)).ticket
@@ -201,8 +177,7 @@ class TestLock:
     def test_timeout_zero(self, shard: SqliteShard) -> None:
         t1, t2 = Actor(shard, RC), Actor(shard, RC, lock_wait_timeout_s=0)
         t1.put(1, 11)
-        ticket = waits(lambda: t2.put(1, 12)).ticket  # for the shard, which t1 may have for a moment only
-        assert refused(ticket.wait) == 1205
+        assert refused(lambda: t2.put(1, 12)) == 1205
 
     def test_client_that_vanishes_while_waiting(self, shard: SqliteShard) -> None:
         t1, t2, t3 = (Actor(shard, RC) for _ in range(3))
@@ -213,7 +188,7 @@ class TestLock:
         t1.commit()
         assert third.done()
         t3.rollback()
-        assert not shard.queue.held
+        assert_idle(shard)
 
     def test_client_that_vanishes_when_just_granted(self, shard: SqliteShard) -> None:
         t1, t2, t3 = (Actor(shard, RC) for _ in range(3))
@@ -242,20 +217,12 @@ class TestLock:
     def test_readers_never_wait(self, shard: SqliteShard) -> None:
         t1 = Actor(shard, SER)
         t1.put(1, 11)
-        for level in Isolation:
+        for level in (RC, RR):
             reader = Actor(shard, level)
             assert reader.all() == [(1, 10), (2, 20)]
             reader.commit()
         assert latest(shard) == {1: 10, 2: 20}
         t1.rollback()
-
-    def test_read_only(self, shard: SqliteShard) -> None:
-        t1 = Actor(shard, RR, read_only=True)
-        assert t1.get(1) == 10
-        assert refused(lambda: t1.put(1, 11)) == 1792
-        assert refused(lambda: t1.branch.statements.execute_ddl([("CREATE TABLE x (a)", ())])) == 1792
-        assert t1.get(1) == 10
-        t1.commit()
 
     def test_locking_read_without_a_snapshot_sees_the_latest(self, shard: SqliteShard) -> None:
         t1, t2 = Actor(shard, RR), Actor(shard, RR)
@@ -288,8 +255,7 @@ class TestEnd:
                 t1.get(1)
                 t1.put(1, 10)
                 getattr(t1, end)()
-        assert shard.recent_commits.open_snapshots == 0
-        assert not shard.queue.held
+        assert_idle(shard)
         assert shard.pool.open <= 2
 
     def test_everybody_gets_a_snapshot(self, open_shard: OpenShard) -> None:
@@ -305,15 +271,20 @@ class TestEnd:
         assert [actor.get(1) for actor in actors] == [10] * 40
         for actor in actors:
             actor.rollback()
-        assert shard.pool.open == 3
-        assert shard.recent_commits.open_snapshots == 0
+        assert in_use(shard) == 0 and shard.pool.open <= 4
+
+
+def in_use(shard: SqliteShard) -> int:
+    """Return the number of read connections that have not been given back, besides that of the image."""
+    return shard.pool.open - len(shard.pool._idle) - shard.image.is_open
 
 
 def big_table(shard: SqliteShard, rows: int = 30_000) -> None:
     t1 = shard.begin(TransactionOptions(RC))
     sql = "WITH RECURSIVE n (i) AS (SELECT 100 UNION ALL SELECT i + 1 FROM n WHERE i < ?) INSERT INTO t1 SELECT i, i FROM n"
-    t1.statements.write(sql, (rows + 99,))
+    t1.writer(0).write(sql, (rows + 99,))
     t1.commit().wait()
+    shard.sync()
 
 
 class TestLimits:
@@ -361,7 +332,7 @@ class TestLimits:
                     watch.interrupt()
                 yield (row, row)
 
-        assert refused(lambda: t1.branch.statements.write_many("INSERT INTO t1 VALUES (?, ?)", rows())) == 1317
+        assert refused(lambda: t1.statements.write_many("INSERT INTO t1 VALUES (?, ?)", rows())) == 1317
         watch.clear()
         assert t1.branch.is_open
         assert t1.all("c0 >= 100000 OR c0 = 1") == [(1, 11)]
@@ -370,11 +341,11 @@ class TestLimits:
     def test_long_query_in_a_transaction_must_move(self, shard: SqliteShard) -> None:
         t1 = Actor(shard, RR)
         with pytest.raises(MustMove):
-            t1.branch.statements.query(self.SCAN, (), [TableAccess("t1")], inline=True)
-        assert list(t1.branch.statements.query(self.SCAN, (), [TableAccess("t1")], inline=False)) == [(4287,)]
+            t1.statements.query(scan(self.SCAN), (), inline=True)
+        assert list(t1.statements.query(scan(self.SCAN), (), inline=False)) == [(4287,)]
         t1.put(1, 11)
         with pytest.raises(MustMove):
-            t1.branch.statements.query(self.SCAN, (), [TableAccess("t1")], inline=True)
+            t1.statements.query(scan(self.SCAN), (), inline=True)
         t1.commit()
         assert latest_one(shard) == 11
 
@@ -382,10 +353,10 @@ class TestLimits:
         t1 = Actor(shard, RC)
         t1.branch.savepoint("a")
         with pytest.raises(MustMove):
-            t1.branch.statements.write("UPDATE t1 SET c1 = c1 + 1", (), inline=True)
+            t1.statements.write("UPDATE t1 SET c1 = c1 + 1", (), inline=True)
         assert t1.branch.is_open
         assert t1.get(1) == 10
-        assert t1.branch.statements.write("UPDATE t1 SET c1 = c1 + 1", (), inline=False).changes == 30_002
+        assert t1.statements.write("UPDATE t1 SET c1 = c1 + 1", (), inline=False).changes == 30_002
         t1.branch.rollback_to("a")
         t1.put(1, 11)
         t1.commit()
@@ -395,21 +366,8 @@ class TestLimits:
         t1 = Actor(shard, RC)
         t1.put(1, 11)
         with pytest.raises(MustMove):
-            t1.branch.statements.write("UPDATE t1 SET c1 = c1 + 1 WHERE c0 > 1", (), inline=True)
+            t1.statements.write("UPDATE t1 SET c1 = c1 + 1 WHERE c0 > 1", (), inline=True)
         assert t1.get(1) == 11
-        t1.commit()
-        assert latest_one(shard) == 11
-
-    def test_long_later_write_moves_only_where_it_ticks(self, shard: SqliteShard) -> None:
-        """A transaction that keeps the write lock until it ends cannot be replayed."""
-        t1 = Actor(shard, Isolation.SERIALIZABLE)
-        t1.put(1, 11)
-        with pytest.raises(MustMove):
-            t1.branch.statements.write("UPDATE t1 SET c1 = c1 + 1 WHERE fauna_tick() AND c0 > 1", (), inline=True)
-        assert t1.get(1) == 11
-        assert t1.branch.statements.write("UPDATE t1 SET c1 = c1 + 1 WHERE c0 > 1", (), inline=True).changes == 30_001
-        with pytest.raises(MustMove):  # once bitten
-            t1.branch.statements.write("UPDATE t1 SET c1 = c1 + 1 WHERE c0 > 1", (), inline=True)
         t1.commit()
         assert latest_one(shard) == 11
 
@@ -432,7 +390,7 @@ class TestLimits:
         watch.clear(max_statement_time_s=0.03)
         endless = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n"
         t1 = Actor(shard, RR, watch=watch)
-        assert refused(lambda: t1.branch.statements.query(endless, (), [], inline=False)) == 1969
+        assert refused(lambda: t1.statements.query(scan(endless), (), inline=False)) == 1969
         watch.clear()
         assert t1.get(1) == 10
         t1.commit()
@@ -442,7 +400,7 @@ class TestLimits:
         t1 = Actor(shard, RC, watch=watch)
         t1.put(1, 11)
         watch.interrupt()
-        assert refused(lambda: t1.branch.statements.write("UPDATE t1 SET c1 = 0 WHERE fauna_tick()", ())) == 1317
+        assert refused(lambda: t1.statements.write("UPDATE t1 SET c1 = 0 WHERE fauna_tick()", ())) == 1317
         watch.clear()
         assert t1.branch.is_open
         assert t1.all("c0 < 100") == [(1, 11), (2, 20)]
@@ -454,27 +412,24 @@ class TestLimits:
         t1 = Actor(shard, RC, watch=watch)
         t1.put(1, 11)
         watch.interrupt()
-        assert refused(lambda: t1.branch.statements.write("UPDATE t1 SET c1 = 0", ())) == 1317
+        assert refused(lambda: t1.statements.write("UPDATE t1 SET c1 = 0", ())) == 1317
         watch.clear()
         assert t1.branch.is_open
         t1.commit()
         assert latest_one(shard) == 11
 
     def test_a_long_later_write_is_stopped_without_its_serializable_transaction(self, shard: SqliteShard) -> None:
-        """The transaction is rolled back too if the C module is missing: `is_open` reports it, and no partial change remains."""
         watch = Watch()
         t1 = Actor(shard, Isolation.SERIALIZABLE, watch=watch)
         t1.put(1, 11)
         watch.interrupt()
         endless = "UPDATE t1 SET c1 = abs(c0) WHERE c0 < 100 OR (SELECT count(*) FROM t1 a, t1 b WHERE a.c0 + b.c0 > t1.c0)"
-        assert refused(lambda: t1.branch.statements.write(endless, ())) == 1317
+        assert refused(lambda: t1.statements.write(endless, ())) == 1317
         watch.clear()
-        assert t1.branch.is_open == (native.compiled() is not None)
-        if t1.branch.is_open:
-            assert t1.all("c0 < 100") == [(1, 11), (2, 20)]
-            t1.branch.rollback()
+        assert t1.all("c0 < 100") == [(1, 11), (2, 20)]
+        t1.branch.rollback()
         assert latest_one(shard) == 10
-        assert not shard.queue.held
+        assert_idle(shard)
 
 
 def latest_one(shard: SqliteShard) -> object:
@@ -494,7 +449,7 @@ class TestStreams:
             sizes.append(len(batch))
         assert sizes == [1000] * 5 + [2]
         assert rows.fetch(10) == []
-        assert shard.pool.open == 1
+        assert in_use(shard) == 0
 
     def test_iterated(self, shard: SqliteShard) -> None:
         assert len(list(shard.autocommit_query("SELECT c0 FROM t1", (), inline=False))) == 5002
@@ -505,17 +460,17 @@ class TestStreams:
             assert next(rows) == (1,)
             rows.close()
             rows.close()
-        assert shard.pool.open == 1
+        assert in_use(shard) == 0
 
     def test_forgotten(self, shard: SqliteShard) -> None:
         for _ in range(5):
             next(shard.autocommit_query("SELECT c0 FROM t1", (), inline=False))
-        assert shard.pool.open == 1
+        assert in_use(shard) == 0
 
     def test_two_at_once_in_one_transaction(self, shard: SqliteShard) -> None:
         t1 = Actor(shard, RR)
-        first = t1.branch.statements.query("SELECT c0 FROM t1", (), [TableAccess("t1")], inline=False)
-        second = t1.branch.statements.query("SELECT c0 FROM t1 ORDER BY c0 DESC", (), [TableAccess("t1")], inline=False)
+        first = t1.statements.query(scan("SELECT c0 FROM t1"), (), inline=False)
+        second = t1.statements.query(scan("SELECT c0 FROM t1 ORDER BY c0 DESC"), (), inline=False)
         assert (next(first), next(second)) == ((1,), (5099,))
         assert (len(list(first)), len(list(second))) == (5001, 5001)
         t1.commit()
@@ -523,21 +478,14 @@ class TestStreams:
     @ALL
     def test_survives_a_write_and_the_commit(self, shard: SqliteShard, level: Isolation) -> None:
         t1 = Actor(shard, level)
-        rows = t1.branch.statements.query("SELECT c1 FROM t1", (), [TableAccess("t1")], inline=False)
+        rows = t1.statements.query(scan("SELECT c1 FROM t1"), (), inline=False)
         assert next(rows) == (10,)
-        t1.branch.statements.write("UPDATE t1 SET c1 = 0", ())
-        later = t1.branch.statements.query("SELECT c1 FROM t1", (), [TableAccess("t1")], inline=False)
+        t1.statements.write("UPDATE t1 SET c1 = 0", ())
+        later = t1.statements.query(scan("SELECT c1 FROM t1"), (), inline=False)
         t1.commit()
         assert next(rows) == (20,)
         assert len(list(rows)) == 5000
         assert set(later) == {(0,)}
-
-    def test_after_rollback_it_fails_or_ends(self, shard: SqliteShard) -> None:
-        t1 = Actor(shard, RR)
-        rows = t1.branch.statements.query("SELECT c1 FROM t1", (), [TableAccess("t1")], inline=False)
-        t1.rollback()
-        assert len(rows.fetch(10)) == 10
-        assert refused(lambda: list(rows)) == 1041
 
     def test_error_in_the_middle(self, shard: SqliteShard) -> None:
         from fauna.shard.engine_errors import Overflow
@@ -545,16 +493,18 @@ class TestStreams:
         rows = shard.autocommit_query("SELECT abs(iif(c0 = 3000, -9223372036854775808, c0)) FROM t1", (), inline=False)
         with pytest.raises(Overflow):
             list(rows)
-        assert shard.pool.open == 1
+        assert in_use(shard) == 0
         assert latest_one(shard) == 10
 
 
 def test_must_wait_does_nothing(shard: SqliteShard) -> None:
     t1, t2 = Actor(shard, RC), Actor(shard, RR)
     t1.put(1, 11)
+    t1.insert(1, 0, "t2")
+    t1.remove(1, "t2")
     with pytest.raises(MustWait):
-        t2.branch.statements.write_many("INSERT INTO t2 VALUES (?, ?)", [(1, 1)])
+        t2.statements.write_many("INSERT INTO t2 VALUES (?, ?)", [(1, 1)])
     t1.commit()
-    t2.branch.statements.write_many("INSERT INTO t2 VALUES (?, ?)", [(1, 1)])
+    t2.statements.write_many("INSERT INTO t2 VALUES (?, ?)", [(1, 1)])
     t2.commit()
     assert latest(shard, "t2") == {1: 1}

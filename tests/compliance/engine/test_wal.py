@@ -8,23 +8,18 @@ import subprocess
 import sys
 import textwrap
 from collections.abc import Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
-from itertools import count
 from pathlib import Path
 
 import apsw
 import pytest
 
 from fauna import native
-from fauna.shard.shard import Isolation, TransactionOptions, locked
+from fauna.shard.shard import Isolation, locked
 from fauna.shard.sqlite.settings import EngineSettings
-from fauna.shard.sqlite.shard import SqliteShard
 from fauna.shard.sqlite.wal import preallocate
 from fauna.shard.sqlite.wal.preallocate import WalPreallocator
-from tests.compliance.engine.actors import Actor, make_tables, refused, waiting
+from tests.compliance.engine.actors import Actor, define, refused
 from tests.compliance.engine.conftest import OpenShard
-from tests.compliance.engine.log_file import LogFile
-from tests.harness.local_cluster import until
 
 # WAL writes: a commit's pages go to the log in one write, and the commit is atomic whatever happens to that write.
 ROWS = 12
@@ -40,8 +35,6 @@ def child(script: str, *arguments: str) -> subprocess.Popen[str]:
 def connection(tmp_path: Path) -> Iterator[apsw.Connection]:
     connection = apsw.Connection(str(tmp_path / "a.db"))
     library = native.library(connection)
-    if library is None:
-        pytest.skip("there is no compiled module")
     assert not library.gather_log_writes(connection), "it has no log yet"
     connection.execute("PRAGMA journal_mode = WAL").fetchall()
     connection.execute("PRAGMA synchronous = NORMAL")
@@ -166,12 +159,10 @@ def test_a_file_that_is_not_synced_ends_writing(
     library = native.library(connection)
     assert library is not None and library.sync_database(connection) == apsw.SQLITE_OK
     monkeypatch.setattr(library, "sync_database", lambda connection: apsw.SQLITE_IOERR_FSYNC)
-    shard = open_shard(EngineSettings(checkpoint_pages=10, restart_pages=20))
+    shard = open_shard(EngineSettings(checkpoint_pages=10))
 
     def write() -> None:
-        branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
-        waiting(lambda: branch.statements.execute_ddl([("CREATE TABLE t1 (c0); DROP TABLE t1", ())]))
-        branch.commit().wait()
+        define(shard, "CREATE TABLE t1 (c0)", "DROP TABLE t1")
 
     def write_often() -> None:
         for _ in range(1000):
@@ -199,15 +190,15 @@ READER = """
 
 def test_another_process_reads_meanwhile(open_shard: OpenShard, tmp_path: Path) -> None:
     """The log is restarted and truncated continually.  Every row has its own page."""
-    shard = open_shard(EngineSettings(checkpoint_pages=30, restart_pages=60, truncate_pages=200))
+    shard = open_shard(EngineSettings(checkpoint_pages=30, truncate_pages=200))
 
     def write(sql: str, *parameters: int | str, ddl: bool = False) -> None:
-        branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
         if ddl:
-            branch.statements.execute_ddl([(sql, ())])
-        else:
-            waiting(lambda: branch.statements.write(sql, parameters))
-        branch.commit()
+            return define(shard, sql)
+        actor = Actor(shard, Isolation.READ_COMMITTED)
+        actor.statements.write(sql, parameters)
+        actor.commit()
+        shard.file.catch_up()
 
     write("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 INTEGER, c2 TEXT) STRICT", ddl=True)
     rows = ", ".join(f"({number}, 0, ?)" for number in range(ROWS))
@@ -240,13 +231,13 @@ def rows_after_a_crash(path: Path, into: Path) -> list[int]:
 
 
 def test_longer_than_what_is_in_it(open_shard: OpenShard, tmp_path: Path) -> None:
-    shard = open_shard(EngineSettings(restart_pages=60, checkpoint_pages=20))
+    shard = open_shard(EngineSettings(checkpoint_pages=20))
     log = Path(f"{shard.path}-wal")
     with apsw.Connection(str(shard.path)) as reader:
         for number in range(150):
             branch = locked(shard)
             if number:
-                branch.statements.write("INSERT INTO t VALUES (?)", (number,))
+                branch.writer(0).write("INSERT INTO t VALUES (?)", (number,))
             else:
                 branch.statements.execute_ddl([("CREATE TABLE t (a INTEGER PRIMARY KEY)", ())], ())
             branch.commit().wait()
@@ -284,107 +275,3 @@ def test_a_full_disk_is_left_to_the_commits(tmp_path: Path, monkeypatch: pytest.
     room.extend(1)
     room.close()
     assert log.read_bytes() == b"x" * PAGE_BYTES
-
-
-# WAL restart against opening snapshots, in every order of events, with a checkpointer that the test steps.
-RESTART_PAGES = 100
-PATIENCE_S = 60.0
-
-
-class Scene:
-    def __init__(self, shard: SqliteShard, thread: ThreadPoolExecutor) -> None:
-        self.shard = shard
-        self.checkpointer = shard._checkpointer
-        self.log = LogFile(Path(f"{shard.path}-wal"))
-        self._thread = thread
-        self._values = count(100)
-
-    def writer(self) -> Actor:
-        """Return an actor that holds the write lock."""
-        actor = Actor(self.shard, Isolation.READ_COMMITTED)
-        actor.put(1, next(self._values))
-        return actor
-
-    def snapshot(self) -> Actor:
-        actor = Actor(self.shard, Isolation.REPEATABLE_READ, gated=True)
-        assert actor.get(2) == 20
-        return actor
-
-    def fill(self, pages: int) -> None:
-        while self.checkpointer._done_pages < pages:
-            self.writer().commit()
-
-    def move(self) -> Future[None]:
-        self.checkpointer._patience_s = PATIENCE_S
-        return self._thread.submit(self.checkpointer._move)
-
-    def until_gate_is_closed(self) -> None:
-        until(lambda: self.shard.starts.ticket is not None, "new transactions are not held back")
-
-    def until_lock_is_asked_for(self) -> None:
-        until(lambda: self.shard.queue.waiting, "the checkpointer does not ask for the write lock")
-
-    def has_started_over(self) -> bool:
-        """Return whether the log restarts while a current snapshot is open, which would pin a log that is not fully
-        checkpointed.
-        """
-        reader = self.snapshot()
-        self.writer().commit()
-        reader.commit()
-        return self.log.times_started_over == 1
-
-
-@pytest.fixture
-def scene(open_shard: OpenShard) -> Iterator[Scene]:
-    shard = open_shard(EngineSettings(checkpoint_pages=RESTART_PAGES, restart_pages=RESTART_PAGES), threads=False)
-    make_tables(shard)
-    with ThreadPoolExecutor(1) as thread:
-        scene = Scene(shard, thread)
-        scene.fill(RESTART_PAGES)
-        yield scene
-        scene.checkpointer.stop()
-
-
-def test_a_snapshot_opens_while_the_write_lock_is_waited_for(scene: Scene) -> None:
-    writer = scene.writer()
-    moving = scene.move()
-    scene.until_lock_is_asked_for()
-    assert scene.shard.starts.ticket is None
-    reader = scene.snapshot()
-    writer.commit()
-    scene.until_gate_is_closed()
-    reader.commit()
-    moving.result(PATIENCE_S / 2)
-    assert scene.shard.starts.ticket is None and scene.has_started_over()
-
-
-def test_a_snapshot_opens_when_the_gate_has_closed(scene: Scene) -> None:
-    """The snapshot's transaction passed the gate just before it closed."""
-    first, writer = scene.snapshot(), scene.writer()
-    moving = scene.move()
-    scene.until_gate_is_closed()
-    first.commit()
-    scene.until_lock_is_asked_for()
-    late = scene.snapshot()
-    writer.commit()
-    until(lambda: not scene.shard.queue.held, "the checkpointer keeps the write lock")
-    assert scene.shard.starts.ticket is not None
-    late.commit()
-    moving.result(PATIENCE_S / 2)
-    assert scene.shard.starts.ticket is None and scene.has_started_over()
-
-
-def test_after_a_snapshot_that_took_too_long_the_log_only_doubles(scene: Scene) -> None:
-    slow = scene.snapshot()
-    scene.writer().commit()
-    scene.checkpointer._move()
-    assert scene.shard.starts.ticket is None
-    slow.commit()
-    scene.fill(2 * scene.checkpointer._done_pages)
-    reader = scene.snapshot()
-    scene.writer().commit()
-    moving = scene.move()
-    scene.until_gate_is_closed()
-    reader.commit()
-    moving.result(PATIENCE_S / 2)
-    assert scene.has_started_over()

@@ -12,9 +12,9 @@ import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from fauna.coordinator.protocol import Decision, Verdict
 from fauna.errors import SqlError, error
 from fauna.txn import two_phase as tp
+from fauna.txn.two_phase import Decision, Verdict
 from tests.golden import script
 
 DIRECTORY = Path(__file__).parent

@@ -13,7 +13,7 @@ from fauna.backup.cluster.periods import periods
 from fauna.backup.errors import BackupError
 from fauna.cluster.mariadb.xbstream import RepeatedFiles
 from fauna.cluster.topology import GROUP, Group
-from fauna.txn.decision_log.log import LocalCoordinator
+from fauna.coordinator.local import LocalCoordinator
 
 
 # The restorable periods of a cluster backup, and the binlogs that continue its copies of ledgers.

@@ -24,8 +24,8 @@ from fauna.cluster.admin import (
 from fauna.cluster.enrollment import Placement, Restored, enroll, new_group
 from fauna.cluster.identity import NodeIdentity
 from fauna.cluster.topology import SHARDS, Group, Member, UnreadableTopology, group_key, shard_count
+from fauna.coordinator.local import LocalCoordinator
 from fauna.errors import FaunaError, StartError
-from fauna.txn.decision_log.log import LocalCoordinator
 
 
 class Cluster:

@@ -15,9 +15,9 @@ from fauna.cluster.failover.decide import Do, Server, View, decide
 from fauna.cluster.mariadb.lag import ReplicationLag
 from fauna.cluster.role_changes import KEPT_MAX, RoleChanges, read_role_changes
 from fauna.cluster.topology import Group, Member, State
+from fauna.coordinator.local import LocalCoordinator
 from fauna.coordinator.protocol import CoordinatorUnreachable
 from fauna.scheduler.ports import advertised_address
-from fauna.txn.decision_log.log import LocalCoordinator
 
 
 def test_the_history_is_shared_bounded_and_without_retries(tmp_path: Path) -> None:

@@ -10,7 +10,7 @@ import pytest
 from fauna.cli import cluster, main
 from fauna.cluster.status import ClusterTarget, NodeStatus
 from fauna.cluster.topology import SHARDS, Group, Member, State, UnreadableTopology, count_to_json
-from fauna.txn.decision_log.log import LocalCoordinator
+from fauna.coordinator.local import LocalCoordinator
 
 GROUP = Group(
     "c1",

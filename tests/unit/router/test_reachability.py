@@ -11,8 +11,8 @@ import pytest
 
 from fauna.cluster.admin import group_of
 from fauna.cluster.topology import GROUP, Group, Member, State, query_lease
+from fauna.coordinator.local import LocalCoordinator
 from fauna.router.backend import reachability
-from fauna.txn.decision_log.log import LocalCoordinator
 
 
 class Partition:

@@ -13,7 +13,6 @@ from typing import Any
 import apsw
 import pytest
 
-from fauna.coordinator.protocol import Decision, Verdict
 from fauna.errors import SqlError
 from fauna.parser.ast import Xid
 from fauna.session.client_info import ClientInfo
@@ -22,9 +21,7 @@ from fauna.session.session import Session
 from fauna.session.statements import xa_states
 from fauna.session.statements.xa_states import Ending, Own, XaState
 from fauna.settings import Settings
-from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.shard.sqlite.prepared_records import DELETE
-from fauna.txn.xid import read_name
 from tests.unit.session.running import run_on
 
 pytestmark = pytest.mark.configurations("node")
@@ -163,22 +160,6 @@ def _remove_prepared(path: Path, shard: int, gtrid: str) -> None:
     connection.close()
 
 
-@pytest.mark.parametrize("node", [4], indirect=True)
-def test_a_crash_after_the_decision_commits_it(node: Instance, tmp_path: Path) -> None:
-    prepared(node)
-    (gtrid,) = gtrids(node)
-    name = read_name(gtrid)
-    assert name is not None
-    assert name[1] == {0, 1, 2, 3}
-    node.storage.coordinator().decide(gtrid, Decision(Verdict.COMMIT, (0, 1, 2, 3))).wait()
-    crashed = Crash(node, tmp_path).opened()
-    assert rows(crashed) == AFTER
-    assert not gtrids(crashed)
-    assert not crashed.storage.coordinator().decisions()
-    assert ask(connect(crashed), "XA RECOVER") == []
-    crashed.close()
-
-
 def test_what_is_locked_and_not_written_stays_locked(node: Instance, tmp_path: Path) -> None:
     """A parent row must stay until its child is there, also when the crash lies between."""
     ask(
@@ -219,30 +200,6 @@ def test_isolation_levels(node: Instance, tmp_path: Path, isolation: str) -> Non
     ask(other, "UPDATE d.t SET v = 0")
     crashed.close()
     ask(session, "XA ROLLBACK 'i'", "UPDATE d.t SET v = 0")
-
-
-@pytest.mark.parametrize("node", [4], indirect=True)
-def test_what_a_crash_left_of_others_waits_for_one_that_has_the_shard(node: Instance, tmp_path: Path) -> None:
-    """A decided transaction is finished when the SERIALIZABLE one that was prepared meanwhile is, and nobody sees half of it."""
-    table = node.storage.catalog.relation("d", "t")
-    for number, shard in enumerate(node.storage.shards):
-        branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED, two_phase=True))
-        branch.statements.write(f"INSERT INTO {table.physical} VALUES ({1000 + number}, 5)", ())  # type: ignore[union-attr]
-        branch.prepare("fauna-test-1").ticket.wait()
-    session = connect(node)
-    ask(session, "SET SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE", "XA START 's'", "UPDATE d.t SET v = 11 WHERE id = 1",
-        "XA END 's'", "XA PREPARE 's'")  # fmt: skip
-    node.storage.coordinator().decide("fauna-test-1", Decision(Verdict.COMMIT, (0, 1, 2, 3))).wait()
-    crashed = Crash(node, tmp_path).opened()
-    other = connect(crashed)
-    assert ask(other, "SELECT COUNT(*) FROM d.t") == [(ROWS,)]
-    assert ask(other, "XA RECOVER") == [(1, 1, 0, b"s")]
-    ask(other, "XA COMMIT 's'", "UPDATE d.t SET v = v + 1 WHERE id = 2")
-    assert ask(other, "SELECT COUNT(*) FROM d.t WHERE v = 5") == [(4,)]
-    crashed.close()
-    ask(session, "XA ROLLBACK 's'")
-    for shard in node.storage.shards:
-        shard.prepared.rollback("fauna-test-1")
 
 
 def test_a_session_that_goes_while_it_prepares_leaves_it_prepared(node: Instance) -> None:

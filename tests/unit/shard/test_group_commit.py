@@ -1,4 +1,4 @@
-"""Group commit: one sync serves all waiting threads, event loops and callbacks, in C and in the Python fallback."""
+"""Group commit: one sync serves all waiting threads, event loops and callbacks."""
 
 from __future__ import annotations
 
@@ -14,29 +14,25 @@ from pathlib import Path
 
 import pytest
 
-from fauna import native
 from fauna.errors import SqlError
 from fauna.scheduler import inline_syncs
 from fauna.scheduler.wakeups import Wakeups
 from fauna.shard.sqlite.wal.group_commit import CommitTicket, GroupCommit
 
-UNSYNCABLE = Path("/dev/null")  # fdatasync says EINVAL
 
-
-@pytest.fixture(params=[True, False], ids=["in C", "in Python"], autouse=True)
-def _in_c(request: pytest.FixtureRequest) -> Iterator[None]:
-    if request.param and native.compiled() is None:
-        pytest.skip("there is no compiled module")
-    native.turn(request.param)
-    yield
-    native.turn(True)
+@pytest.fixture
+def log(tmp_path: Path) -> Iterator[int]:
+    with (tmp_path / "log").open("wb") as file:
+        yield file.fileno()
 
 
 @pytest.fixture
-def log(tmp_path: Path) -> Path:
-    path = tmp_path / "log"
-    path.touch()
-    return path
+def unsyncable() -> Iterator[int]:
+    with open(os.devnull, "wb") as file:  # fdatasync says EINVAL
+        yield file.fileno()
+
+
+def nothing() -> None: ...
 
 
 def failure(ticket: CommitTicket) -> str:
@@ -59,14 +55,14 @@ def on_a_loop(wait: Callable[[Wakeups], None], until: Callable[[], bool]) -> Non
     assert until()
 
 
-def test_many_wait_at_once(log: Path) -> None:
-    group, done = GroupCommit(log), []
+def test_many_wait_at_once(log: int) -> None:
+    group, done = GroupCommit(log, nothing), []
     made = threading.Lock()
 
     def commit(number: int) -> None:
         for _ in range(50):
-            with made:  # as the write lock is held
-                ticket = group.ticket()
+            with made:  # as in the engine
+                ticket = group.ticket(is_new=True)
             if number % 2:
                 assert ticket.wait()
             else:
@@ -87,7 +83,7 @@ def test_many_wait_at_once(log: Path) -> None:
             done.append(-1)
             if left:
                 with made:
-                    ticket = group.ticket()
+                    ticket = group.ticket(is_new=True)
                 wakeups.when_done(ticket, lambda: again(left - 1))
 
         for _ in range(8):
@@ -96,24 +92,24 @@ def test_many_wait_at_once(log: Path) -> None:
     on_a_loop(wait, lambda: len(done) == 8 * 50 + 8 * 51)
     for thread in threads:
         thread.join()
-    assert not group.is_behind
+    assert group.ticket(is_new=False).done()
     group.close()
 
 
-def test_a_failure_reaches_all_that_wait_and_is_the_end() -> None:
-    group, told = GroupCommit(UNSYNCABLE), []
-    tickets = [group.ticket() for _ in range(3)]
+def test_a_failure_reaches_all_that_wait_and_is_the_end(unsyncable: int) -> None:
+    group, told = GroupCommit(unsyncable, nothing), []
+    tickets = [group.ticket(is_new=True) for _ in range(3)]
 
     def wait(wakeups: Wakeups) -> None:
         for ticket in tickets:
             wakeups.when_done(ticket, lambda ticket=ticket: told.append(failure(ticket)))  # type: ignore[misc]
 
     on_a_loop(wait, lambda: len(told) == 3)
-    assert '22 "Invalid argument"; the write-ahead log could not be synced' in told[0]
+    assert '22 "Invalid argument"; a log could not be synced' in told[0]
     with pytest.raises(SqlError):
         tickets[0].wait()
     assert group.failed
-    later = group.ticket()
+    later = group.ticket(is_new=True)
     assert later.done()
     assert "Writes are refused" in failure(later)
     with pytest.raises(SqlError):
@@ -121,23 +117,23 @@ def test_a_failure_reaches_all_that_wait_and_is_the_end() -> None:
     group.close()
 
 
-def test_what_was_on_disk_before_a_failure_stays_acknowledged(log: Path) -> None:
-    group = GroupCommit(log)
-    first, second = group.ticket(), None
+def test_what_was_on_disk_before_a_failure_stays_acknowledged(log: int) -> None:
+    group = GroupCommit(log, nothing)
+    first, second = group.ticket(is_new=True), None
     assert first.wait()
-    second = group.ticket()
+    second = group.ticket(is_new=True)
     group.fail("disk I/O error")
     first.check()
-    assert "disk I/O error; the write-ahead log" in failure(second)
+    assert "disk I/O error; a log" in failure(second)
     group.close()
 
 
-def test_who_has_just_begun_to_wait_hears_of_a_failed_checkpoint(log: Path) -> None:
-    groups, told = [GroupCommit(log) for _ in range(50)], []
+def test_who_has_just_begun_to_wait_hears_of_a_failed_checkpoint(log: int) -> None:
+    groups, told = [GroupCommit(log, nothing) for _ in range(50)], []
 
     def wait(wakeups: Wakeups) -> None:
         for group in groups:
-            wakeups.when_done(group.ticket(), lambda: told.append(1))
+            wakeups.when_done(group.ticket(is_new=True), lambda: told.append(1))
             group.fail("disk I/O error")
 
     on_a_loop(wait, lambda: len(told) == 50)
@@ -145,13 +141,13 @@ def test_who_has_just_begun_to_wait_hears_of_a_failed_checkpoint(log: Path) -> N
         group.close()
 
 
-def test_closing_syncs_what_waits(log: Path) -> None:
-    group, done = GroupCommit(log), []
+def test_closing_syncs_what_waits(log: int) -> None:
+    group, done = GroupCommit(log, nothing), []
 
     def wait(wakeups: Wakeups) -> None:
         for number in range(20):
-            wakeups.when_done(group.ticket(), lambda number=number: done.append(number))  # type: ignore[misc]
-        ticket = group.ticket()
+            wakeups.when_done(group.ticket(is_new=True), lambda number=number: done.append(number))  # type: ignore[misc]
+        ticket = group.ticket(is_new=True)
         ticket.on_done(lambda: done.append(20))
         group.close()
         assert ticket.done()
@@ -159,13 +155,13 @@ def test_closing_syncs_what_waits(log: Path) -> None:
     on_a_loop(wait, lambda: sorted(done) == list(range(21)))
 
 
-def test_a_loop_that_has_gone_keeps_nobody(log: Path) -> None:
-    group = GroupCommit(log)
+def test_a_loop_that_has_gone_keeps_nobody(log: int) -> None:
+    group = GroupCommit(log, nothing)
     for _ in range(10):  # more event loops than C has notifiers
-        asyncio.run(waits_for(group.ticket()))
-        assert group.ticket().wait(10)
+        asyncio.run(waits_for(group.ticket(is_new=True)))
+        assert group.ticket(is_new=True).wait(10)
     done: list[int] = []
-    on_a_loop(lambda wakeups: wakeups.when_done(group.ticket(), lambda: done.append(1)), lambda: done == [1])
+    on_a_loop(lambda wakeups: wakeups.when_done(group.ticket(is_new=True), lambda: done.append(1)), lambda: done == [1])
     group.close()
 
 
@@ -190,28 +186,28 @@ class Keys:
         self.new = False
 
 
-def test_what_a_commit_rests_on_is_synced_before_it(log: Path) -> None:
+def test_what_a_commit_rests_on_is_synced_before_it(log: int) -> None:
     keys = Keys()
-    group, done = GroupCommit(log, foundation=keys), []
+    group, done = GroupCommit(log, nothing, foundation=keys), []
     keys.new = True
-    on_a_loop(lambda wakeups: wakeups.when_done(group.ticket(), lambda: done.append(keys.syncs)), lambda: done == [1])
+    on_a_loop(lambda wakeups: wakeups.when_done(group.ticket(is_new=True), lambda: done.append(keys.syncs)), lambda: done == [1])
     keys.new = True
-    assert group.ticket().wait() and keys.syncs == 2
+    assert group.ticket(is_new=True).wait() and keys.syncs == 2
     keys.new = keys.failing = True
-    ticket = group.ticket()
+    ticket = group.ticket(is_new=True)
     with pytest.raises(SqlError):
         ticket.wait()
     assert '5 "Input/output error"' in failure(ticket)
     group.close()
 
 
-def test_a_sync_does_not_wait_for_clients_that_have_left(log: Path) -> None:
-    group, done = GroupCommit(log), []
+def test_a_sync_does_not_wait_for_clients_that_have_left(log: int) -> None:
+    group, done = GroupCommit(log, nothing), []
 
     def commit_in_turn(wakeups: Wakeups) -> None:
         done.append(1)
         if len(done) < 20:
-            wakeups.when_done(group.ticket(), lambda: commit_in_turn(wakeups))
+            wakeups.when_done(group.ticket(is_new=True), lambda: commit_in_turn(wakeups))
 
     def after_a_crowd(wakeups: Wakeups) -> None:
         for client in range(64):
@@ -223,10 +219,10 @@ def test_a_sync_does_not_wait_for_clients_that_have_left(log: Path) -> None:
     group.close()
 
 
-def test_a_fork_uses_nothing_of_it(log: Path) -> None:
-    group = GroupCommit(log)
+def test_a_fork_uses_nothing_of_it(log: int) -> None:
+    group = GroupCommit(log, nothing)
     done: list[int] = []
-    on_a_loop(lambda wakeups: wakeups.when_done(group.ticket(), lambda: done.append(1)), lambda: done == [1])
+    on_a_loop(lambda wakeups: wakeups.when_done(group.ticket(is_new=True), lambda: done.append(1)), lambda: done == [1])
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # that there are threads
         child = os.fork()
@@ -238,7 +234,7 @@ def test_a_fork_uses_nothing_of_it(log: Path) -> None:
         finally:
             os._exit(1)  # it is not to go on as a second pytest
     assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == 7
-    assert group.ticket().wait()
+    assert group.ticket(is_new=True).wait()
     group.close()
 
 
@@ -249,12 +245,12 @@ def _after_streak(client: int) -> inline_syncs.InlineSyncs:
     return syncs
 
 
-def test_only_the_single_active_client_syncs_on_the_loop(log: Path) -> None:
+def test_only_the_single_active_client_syncs_on_the_loop(log: int) -> None:
     syncs = _after_streak(1)
-    with closing(GroupCommit(log, threads=False)) as group:
+    with closing(GroupCommit(log, nothing, threads=False)) as group:
 
         def is_synced_for(client: int) -> bool:
-            syncs.sync_if_alone(client, ticket := group.ticket())
+            syncs.sync_if_alone(client, ticket := group.ticket(is_new=True))
             return ticket.done()
 
         assert [is_synced_for(2), is_synced_for(1)] == [False, True]
@@ -263,15 +259,15 @@ def test_only_the_single_active_client_syncs_on_the_loop(log: Path) -> None:
         assert [is_synced_for(2), is_synced_for(1)] == [False, False]
 
 
-def test_a_slow_sync_keeps_the_next_ones_off_the_loop(log: Path) -> None:
+def test_a_slow_sync_keeps_the_next_ones_off_the_loop(log: int) -> None:
     syncs, slow_s = _after_streak(1), 10 * inline_syncs.SLOW_SYNC_S
-    with closing(GroupCommit(log, lambda _: time.sleep(slow_s), threads=False)) as group:
-        syncs.sync_if_alone(1, first := group.ticket())
-        syncs.sync_if_alone(1, second := group.ticket())
+    with closing(GroupCommit(log, lambda: time.sleep(slow_s), threads=False)) as group:
+        syncs.sync_if_alone(1, first := group.ticket(is_new=True))
+        syncs.sync_if_alone(1, second := group.ticket(is_new=True))
         assert first.done() and not second.done()
 
 
-def test_a_failed_sync_on_the_loop_is_reported_by_the_ticket() -> None:
-    with closing(GroupCommit(UNSYNCABLE)) as group:
-        _after_streak(1).sync_if_alone(1, ticket := group.ticket())
+def test_a_failed_sync_on_the_loop_is_reported_by_the_ticket(unsyncable: int) -> None:
+    with closing(GroupCommit(unsyncable, nothing)) as group:
+        _after_streak(1).sync_if_alone(1, ticket := group.ticket(is_new=True))
         assert ticket.done() and "could not be synced" in failure(ticket)

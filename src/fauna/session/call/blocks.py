@@ -85,8 +85,8 @@ def shard_file(session: State, shard: int) -> Result:
     """Run shard_file(shard): return a current copy of the shard's file in parts of 1 MiB.
 
     `bytes` is the total size, and `content` is compressed with zstd.  The last row has the SHA-256 of the file instead of
-    content.  The copy may contain commits that are not yet durable on the source; a later chain_heads() covers them and
-    reports only durable blocks.  Raise error 1105 if there is no space for a copy or another copy is being read.
+    content.  A later chain_heads() covers all its commits.  Raise error 1105 if there is no space for a copy, or another
+    copy is being read.
     """
     chain = _chain(session)
     found = next((each for each in session.storage.shards if each.number == shard), None)
@@ -98,6 +98,7 @@ def shard_file(session: State, shard: int) -> Result:
         if reason is not None:
             raise reason
 
+    found.sync()
     try:
         copy = chain.copies.make(found, on_progress)
     except CannotCopy as problem:

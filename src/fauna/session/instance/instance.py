@@ -167,7 +167,7 @@ class Instance:
         self.functions = ProgramFunctions()
         self.audit: Trail = Trail(storage, settings.audit_retention, self.sessions.refresh_privileges)
         self.accounts.published = self.sessions.refresh_privileges
-        self.verifier = Verifier(directory.path)
+        self.verifier = Verifier(storage)
         self.trouble = Trouble(storage)
 
     @property

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from fauna.errors import error
+from fauna.errors import FaunaError, error
 from fauna.execute.engine import configure
+from fauna.txn.storage import Storage
 
 if TYPE_CHECKING:
     from fauna.verification.findings import Report
@@ -19,8 +21,8 @@ _POLL_INTERVAL_S: Final = 0.1
 class Verifier:
     """The thread-safe runner of verifications."""
 
-    def __init__(self, directory: Path) -> None:
-        self._directory = directory
+    def __init__(self, storage: Storage) -> None:
+        self._storage = storage
         self.run: Callable[[str, Callable[[], bool]], Report] = self._of_directory  # a query node replaces it
         self._turn = threading.Lock()
 
@@ -47,11 +49,18 @@ class Verifier:
         try:
             if self.run != self._of_directory:
                 return Report([finding for table in tables for finding in self.run(table, stop).findings])
-            return verify(self._directory, configure, Request(tuple(tables), shards_only=True), at_rest=False, stop=stop)
+            return verify(self._with_all_commits(), configure, Request(tuple(tables), shards_only=True), at_rest=False, stop=stop)
         finally:
             self._turn.release()
 
     def _of_directory(self, table: str, stop: Callable[[], bool]) -> Report:
         from fauna.verification.verify import Request, verify
 
-        return verify(self._directory, configure, Request((table,) if table else ()), at_rest=False, stop=stop)
+        return verify(self._with_all_commits(), configure, Request((table,) if table else ()), at_rest=False, stop=stop)
+
+    def _with_all_commits(self) -> Path:
+        """Return the data directory, once its files have the acknowledged commits."""
+        for shard in self._storage.engine.shards:
+            with suppress(FaunaError):  # a damaged file, which the verification describes
+                shard.file.catch_up()
+        return self._storage.directory.path

@@ -159,6 +159,8 @@ class SqliteShard:
             with self.reading() as connection:
                 self.pruning = Pruning(self, connection)
         except BaseException:
+            engine.shards.remove(self)  # so that the engine keeps the log
+            self.close_file()
             self.close()
             raise
 
@@ -177,7 +179,6 @@ class SqliteShard:
 
     def packets(self, statement: Planned, params: Params, form: PacketForm, watch: Watch | None) -> Packets | None:
         return self.reads.packets(statement, params, form, None, None, watch)
-
 
     def packet_source(self, statement: Planned, params: Params, form: PacketForm, watch: Watch | None) -> PacketStream | None:
         return self.reads.packet_source(statement, params, form, None, None, watch)

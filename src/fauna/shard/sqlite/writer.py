@@ -43,7 +43,7 @@ MOMENT_S: Final = 0.02
 """How long the event loop may wait for a lock that is held for a batch of rows."""
 _APPLIED_INLINE_MAX: Final = 5_000
 _LARGE_CACHE_KIB: Final = 2 * 1024
-_READ_LOG_NUMBER: Final = "SELECT value FROM fauna_meta WHERE key = 'commit'"
+READ_LOG_NUMBER: Final = "SELECT value FROM fauna_meta WHERE key = 'commit'"
 _SET_LOG_NUMBER: Final = "REPLACE INTO fauna_meta VALUES ('commit', ?1)"
 
 Statement = tuple[str, Params]
@@ -84,7 +84,7 @@ class ShardFile:
         self._holder = 0  # the thread that has the lock for the engine's own work
         self.backlog: deque[Commit] = deque()
         self.applied = self.commits = self.version = 0
-        self.log_number = int(self._connection.execute(_READ_LOG_NUMBER).get or 0)
+        self.log_number = int(self._connection.execute(READ_LOG_NUMBER).get or 0)
         self.height = sealer.height if sealer is not None else 0
         self.committing = self.is_unsynced = self.has_written = False
         self.generation = Generation()

@@ -10,14 +10,12 @@ from pathlib import Path
 import pytest
 
 from fauna.catalog.schema import Table
-from fauna.coordinator.protocol import Decision, Verdict
 from fauna.errors import SqlError, StartError
 from fauna.parser import parse
 from fauna.plan.query import QueryPlan
 from fauna.session.binding import bind
 from fauna.session.instance.instance import Instance
 from fauna.session.transactions import Transactions
-from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.sqltypes import Ticket
 from tests.unit.session.instances import SHARDS, connect, opened
 from tests.unit.session.running import ask
@@ -462,26 +460,6 @@ def test_a_schema_change_that_reached_the_first_shard_reaches_the_others(node: I
     shutil.copy(before / "shard-1.db", tmp_path / "data" / "shard-1.db")
     with pytest.raises(StartError, match="restore all shards from one backup"):
         opened(tmp_path / "data")
-
-
-@pytest.mark.parametrize("decided", [True, False])
-def test_what_was_prepared_is_finished_by_the_decision(node: Instance, tmp_path: Path, decided: bool) -> None:
-    """The process ends after every shard has prepared: with the record of the decision the rows are there, without it none is."""
-    table = node.storage.catalog.relation("shop", "country")
-    for number, shard in enumerate(node.storage.shards):
-        branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED, two_phase=True))
-        branch.statements.write(f"INSERT INTO {table.physical} VALUES (1, 'XX', 'shard {number}')", ())  # type: ignore[union-attr]
-        branch.prepare("fauna-test-1").ticket.wait()
-    if decided:
-        node.storage.coordinator().decide("fauna-test-1", Decision(Verdict.COMMIT, tuple(range(SHARDS)))).wait()
-    crashed = opened(copies(tmp_path / "data", tmp_path / "crashed"))
-    rows = [list(s.autocommit_query(f"SELECT * FROM {table.physical}", (), inline=False)) for s in crashed.storage.shards]  # type: ignore[union-attr]
-    assert [len(each) for each in rows] == [int(decided)] * SHARDS
-    assert all(shard.prepared.gtrids() == [] for shard in crashed.storage.shards)
-    assert not crashed.storage.coordinator().decisions()
-    crashed.close()
-    for shard in node.storage.shards:
-        shard.prepared.rollback("fauna-test-1")
 
 
 # CREATE TABLE … SELECT on several shards gives a filled table or none.

@@ -59,10 +59,11 @@ class CommitLog:
     size     the bytes in use
     """
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, *, to_read: bool = False) -> None:
+        """Open or create the log. With `to_read` it must exist, and another process may be writing it."""
         self._path = directory / COMMIT_LOG
-        is_new = not self._path.exists()
-        self.descriptor = os.open(self._path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+        is_new = not to_read and not self._path.exists()
+        self.descriptor = os.open(self._path, os.O_CLOEXEC | (os.O_RDONLY if to_read else os.O_RDWR | os.O_CREAT), 0o600)
         if is_new:
             sync_directory(directory)
         key = keyring.key_of(self._path)
@@ -140,11 +141,17 @@ class CommitLog:
             os.ftruncate(self.descriptor, _KEPT_BYTES)
             self._allocated = _KEPT_BYTES
 
-    def close(self, *, is_needed: bool) -> None:
+    def close(self, *, is_needed: bool = True) -> None:
         """Close the log, and remove it unless it `is_needed`."""
         os.close(self.descriptor)
         if not is_needed:
             self._path.unlink(missing_ok=True)
+
+
+def split_block(data: bytes) -> tuple[bytes, bytes]:
+    """Return the header and the payload in the bytes of a block's frame."""
+    end = HEADER_LENGTH.size + HEADER_LENGTH.unpack_from(data)[0]
+    return data[HEADER_LENGTH.size : end], data[end:]
 
 
 def _with_last[Item](items: Iterable[Item]) -> Iterator[tuple[Item, bool]]:

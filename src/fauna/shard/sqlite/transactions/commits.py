@@ -16,7 +16,7 @@ from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
 from fauna.shard.sqlite.chain.netting import CATALOG
 from fauna.shard.sqlite.chain.replay import Replay
 from fauna.shard.sqlite.transactions.changes import Change
-from fauna.shard.sqlite.transactions.commit_log import BLOCK, HEADER_LENGTH, PART, UNSEALED, CommitLog, Frame
+from fauna.shard.sqlite.transactions.commit_log import BLOCK, HEADER_LENGTH, PART, UNSEALED, CommitLog, Frame, split_block
 from fauna.shard.sqlite.transactions.locks import Table
 from fauna.shard.stamp import Stamp
 from fauna.sqltypes import Row
@@ -172,7 +172,8 @@ class Commit:
         for chunk in changes.chunks() if changes.is_large else (changes.tail,):
             tables = {change[0] for change in chunk}
             self.tables |= tables
-            chunk = netted(chunk) if len(chunk) > 1 else chunk
+            if len(chunk) > 1 and not changes.is_large:  # a replay needs the original order unless each row occurs once
+                chunk = netted(chunk)
             shards = {table.shard for table in tables}
             for shard in shards:
                 own = chunk if len(shards) == 1 else [change for change in chunk if change[0].shard is shard]
@@ -211,10 +212,9 @@ def recover(shard: SqliteShard, log: CommitLog) -> None:
         for _, group in groupby(frames, lambda frame: frame.number):
             commit = list(group)
             parts = [frame for frame in commit if frame.kind == PART]
-            for block in [log.read(frame) for frame in commit if frame.kind == BLOCK]:
-                end = HEADER_LENGTH.size + HEADER_LENGTH.unpack_from(block)[0]
-                inside = [] if parts else list(split_payload(unpacked(block[end:])))
-                applying.add(block[HEADER_LENGTH.size : end], lambda: changes(parts) if parts else iter(inside))  # noqa: B023
+            for header, payload in [split_block(log.read(frame)) for frame in commit if frame.kind == BLOCK]:
+                inside = [] if parts else list(split_payload(unpacked(payload)))
+                applying.add(header, lambda: changes(parts) if parts else iter(inside))  # noqa: B023
             if unsealed := [frame for frame in commit if frame.kind == UNSEALED]:
                 applying.add_unsealed(lambda: changes(unsealed))  # noqa: B023 (called at once)
         shard.file.note_log_number(frames[-1].number)

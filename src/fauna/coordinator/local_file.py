@@ -11,19 +11,15 @@ from typing import Any, Final
 
 import apsw
 
-from fauna import native
+from fauna.coordinator import local_rows
 from fauna.coordinator.protocol import CoordinatorClosed, OutcomeUnknown
 from fauna.directories import sync_directory
 from fauna.errors import CONDITIONS, SqlError, StartError, error
 from fauna.operating_system import SQLITE_FULL_SYNC, sync_data
 from fauna.shard.sqlite_files import connect
-from fauna.sqltypes import Stored
-from fauna.txn.decision_log import local_rows
-from fauna.upgrade.decision_log import add_checksums
+from fauna.upgrade.coordinator_file import add_checksums
 
 _BUSY_TIMEOUT_MS: Final = 10_000
-
-Statement = tuple[str, tuple[Stored, ...]]
 
 
 class LocalFile:
@@ -38,7 +34,6 @@ class LocalFile:
         self._failed = ""
         self._closed = False
         self._connection, self._wal = _open(path, sync)
-        native.library(self._connection).gather_log_writes(self._connection)
 
     @contextmanager
     def locked(self) -> Iterator[apsw.Connection]:
@@ -59,28 +54,6 @@ class LocalFile:
                 raise
             self._sync_now()
 
-    def write(self, script: Sequence[Statement], *, durable: bool = True) -> list[bool]:
-        """Run statements in one transaction, and return for each whether it changed anything."""
-        with self._lock:
-            self._check()
-            connection = self._connection
-            changed: list[bool] = []
-            try:
-                self._run("BEGIN IMMEDIATE", ())
-                for sql, params in script:
-                    self._run(sql, params)
-                    changed.append(connection.changes() > 0)
-                self._commit(connection)
-            except BaseException as failed:
-                self._undo(connection, failed)
-                raise
-            if durable:
-                self._sync_now()
-        return changed
-
-    def _run(self, sql: str, params: tuple[Stored, ...]) -> None:
-        self._connection.execute(sql, params)
-
     def _undo(self, connection: apsw.Connection, failed: BaseException) -> None:
         """Roll back, and translate a SQLite error into the error for the client."""
         if connection.in_transaction:
@@ -90,7 +63,7 @@ class LocalFile:
 
     def _commit(self, connection: apsw.Connection) -> None:
         try:
-            self._run("COMMIT", ())
+            connection.execute("COMMIT")
         except apsw.FullError:
             raise
         except apsw.Error as raised:
@@ -113,7 +86,7 @@ class LocalFile:
 
     def _unknown(self) -> OutcomeUnknown:
         errno, sqlstate, template = CONDITIONS["ERROR_DURING_COMMIT"]
-        advice = "cannot sync the coordinator's file. Restart the server, which will determine which transactions were committed"
+        advice = "cannot sync the coordinator's file. Restart the server"
         return OutcomeUnknown(errno, sqlstate, template.format(f"{self._failed}; {advice}"))
 
     def close(self) -> None:

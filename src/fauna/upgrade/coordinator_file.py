@@ -1,4 +1,4 @@
-"""The upgrade of a decision log from format 1, whose rows have no checksums."""
+"""The upgrade of `coordinator.db` from format 1, whose rows have no checksums."""
 
 from __future__ import annotations
 
@@ -6,14 +6,15 @@ from typing import Any
 
 import apsw
 
-from fauna.txn.decision_log import local_rows
+from fauna.coordinator import local_rows
 
 
 def add_checksums(connection: apsw.Connection) -> None:
-    for table in (local_rows.ENTRIES, local_rows.LEASES, local_rows.DECISIONS):
+    tables = local_rows.tables(connection)
+    for table in sorted(tables.keys() - {local_rows.META}):
         rows: list[Any] = connection.execute(f"SELECT * FROM {table}").fetchall()
         connection.execute(f"DROP TABLE {table}")
-        connection.execute(local_rows.TABLES[table])
+        connection.execute(tables[table])
         for row in rows:
             local_rows.put(connection, table, *row)
     connection.execute("UPDATE coordinator_meta SET value = ? WHERE key = 'format'", (local_rows.FORMAT,))

@@ -1,36 +1,30 @@
-"""The coordinator of a standalone server: the file `coordinator.db` in its data directory, used by no other process."""
+"""The coordinator of a standalone server: the file `coordinator.db` in its data directory, used by no other process.
+
+It holds the goal of resharding. No block covers the file, so each row has a checksum, and a mismatch prevents startup.
+"""
 
 from __future__ import annotations
 
-import os
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from pathlib import Path
-from typing import Final
 
 from fauna.clock import Clock, SystemClock
-from fauna.coordinator.protocol import Coordinator, Decision, DecisionTicket, Lease, Versioned
+from fauna.coordinator import local_rows
+from fauna.coordinator.local_file import LocalFile, select
+from fauna.coordinator.protocol import Coordinator, Lease, Versioned
 from fauna.coordinator.watchers import Watchers
 from fauna.operating_system import sync_data
-from fauna.txn.decision_log import local_rows
-from fauna.txn.decision_log.decisions import LocalDecisions
-from fauna.txn.decision_log.file import LocalFile, select
 
 FILE_NAME = "coordinator.db"
-_SPACE_BYTES_MIN: Final = 64 << 20
 
 
 class LocalCoordinator(Coordinator):
     """A coordinator in a local file. Epochs are stored; lease holders are not, since they all end with this process."""
 
-    def __init__(
-        self, directory: Path, *, clock: Clock | None = None, sync: Callable[[int], None] = sync_data, threads: bool = True
-    ) -> None:
-        """Open the file. Without `threads`, decisions are written by a thread that waits for one, or by `write_decisions`."""
+    def __init__(self, directory: Path, *, clock: Clock | None = None, sync: Callable[[int], None] = sync_data) -> None:
         self._clock = clock or SystemClock()
-        self._directory = directory
-        self._file = LocalFile(directory / FILE_NAME, sync)
-        self._decisions = LocalDecisions(self._file, threads=threads)
+        self.file = LocalFile(directory / FILE_NAME, sync)
         self._lock = threading.Lock()  # guards the fields below
         self._leases: dict[str, tuple[Lease, float]] = {}  # each lease with its expiry time
         self._watchers = Watchers()
@@ -44,12 +38,12 @@ class LocalCoordinator(Coordinator):
     # ── values ──
 
     def read(self, name: str) -> Versioned | None:
-        with self._file.locked() as connection:
+        with self.file.locked() as connection:
             rows = select(connection, "SELECT value, version FROM entries WHERE name = ?", (name,))
         return Versioned(*rows[0]) if rows else None
 
     def _compare_and_set(self, name: str, version: int, value: bytes) -> Versioned | None:
-        with self._file.transaction() as connection:
+        with self.file.transaction() as connection:
             rows = select(connection, "SELECT version FROM entries WHERE name = ?", (name,))
             if version != (rows[0][0] if rows else 0):
                 return None
@@ -67,7 +61,7 @@ class LocalCoordinator(Coordinator):
             current = self._living(name)
             if current is not None and current.holder != holder:
                 return None
-            with self._file.transaction() as connection:
+            with self.file.transaction() as connection:
                 rows = select(connection, "SELECT epoch FROM leases WHERE name = ?", (name,))
                 epoch = rows[0][0] + 1 if rows else 1
                 local_rows.put(connection, local_rows.LEASES, name, epoch)
@@ -103,26 +97,5 @@ class LocalCoordinator(Coordinator):
             return None
         return lease
 
-    # ── decisions ──
-
-    def keeps_writes(self) -> bool:
-        """Return False if the disk is nearly full, because the shards must have room for every decided write."""
-        disk = os.statvfs(self._directory)
-        return disk.f_bavail * disk.f_frsize >= _SPACE_BYTES_MIN
-
-    def _decide(self, gtrid: str, decision: Decision) -> DecisionTicket:
-        return self._decisions.decide(gtrid, decision)
-
-    def decisions(self) -> Mapping[str, Decision]:
-        return self._decisions.all()
-
-    def write_decisions(self) -> None:
-        """Write all pending decisions; on return each is durable or has failed."""
-        self._decisions.write_waiting()
-
-    def forget(self, gtrid: str) -> None:
-        self._decisions.forget(gtrid)
-
     def close(self) -> None:
-        self._decisions.close()
-        self._file.close()
+        self.file.close()
