@@ -1,12 +1,14 @@
-"""Interleaving generator: random transactions of several sessions, run statement by statement in one thread.
+"""Interleaving generator: schedules of two to four connections, run statement by statement in one thread.
 
-Three oracles judge a run:
+Each connection runs one transaction, or a few single statements, on a parent and a child table with one type of key. Whenever a
+transaction ends, a second database with one connection repeats it. InnoDB's locks make this serial order the only allowed outcome:
 
-    invariants   no committed increment is lost, keys hold, triggers have fired once, and the chain matches the rows
-    replay       a database without private views, which replays each write set, gives the same answers and the same waits
-    serial       if all transactions are SERIALIZABLE, running them in commit order gives the same answers
+    writes and locking reads   give the same answers there; at READ COMMITTED, those that have locked their row do
+    plain reads                show the rows of their snapshot, with the transaction's own changes
+    lost updates               with `innodb_snapshot_isolation`, no row is changed after a stale read of it
+    tables                     are equal after each schedule, and no connection waits forever
 
-    python -m tests.generators.interleavings --seed 1 --runs 20
+    python -m tests.generators.interleavings --seed 1 --schedules 10000 [--mariadb]
 """
 
 from __future__ import annotations
@@ -16,12 +18,16 @@ import random
 import sys
 import tempfile
 from collections import Counter
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import count
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
+
+import pymysql
 
 from fauna.errors import SqlError
 from fauna.execute import engine
@@ -29,160 +35,26 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
+from fauna.shard.sqlite.transactions import changes, snapshots, transaction
 from fauna.sqltypes import MustMove, MustWait, Ticket
+from tests.harness import Server, mariadb
 from tests.unit.session.running import run_on
 
-KEYS, CLIENTS, DEADLOCK = 40, 4, 1213
-EXPECTED_ERRORS = {1062, DEADLOCK, 1305, 1451, 1452}
-LEVELS = ("READ UNCOMMITTED", "READ COMMITTED", "READ COMMITTED", *["REPEATABLE READ"] * 5, "SERIALIZABLE")
-STALLED_S = 10
-# Small limits, so that views spill, import rows and are outgrown.
-LIMITS = {"view_rows_min": 1, "import_rows_min": 1, "images_max": 250, "reader_cache_kib": 16, "write_set_rows_max": 8}
-# With these, most transactions that write are too large for row locks, and spill.
-SPILLING = {"images_max": 4, "tracked_rows_max": 6, "sealer_rows_max": 12}
-SCHEMA = (
-    "CREATE TABLE counter (id INT PRIMARY KEY, n INT NOT NULL)",
-    "CREATE TABLE account (id VARCHAR(9) PRIMARY KEY, n INT NOT NULL)",
-    "CREATE TABLE journal (account VARCHAR(9), n INT NOT NULL)",
-    "CREATE TRIGGER noted AFTER UPDATE ON account FOR EACH ROW INSERT INTO journal VALUES (NEW.id, NEW.n - OLD.n)",
-    "CREATE TABLE parent (id INT PRIMARY KEY, name VARCHAR(9) UNIQUE, n INT NOT NULL)",
-    "CREATE TABLE child (id INT, k INT, parent INT, PRIMARY KEY (id, k), "
-    "FOREIGN KEY (parent) REFERENCES parent (id) ON DELETE CASCADE ON UPDATE CASCADE)",
-    "CREATE TABLE note (id INT PRIMARY KEY, parent INT, FOREIGN KEY (parent) REFERENCES parent (id))",
-    "CREATE TABLE bulk (id INT PRIMARY KEY, code INT UNIQUE, n INT NOT NULL, padding TEXT)",
-    "CREATE TABLE label (id INT PRIMARY KEY, half INT AS (n DIV 2) VIRTUAL UNIQUE, name TEXT, n INT, size INT AS (LENGTH(name)), "
-    "parent INT, UNIQUE (name(2)), FOREIGN KEY (parent) REFERENCES parent (id) ON DELETE CASCADE ON UPDATE CASCADE)",
-    "CREATE TABLE stock (k INT, id INT, n INT NOT NULL, PRIMARY KEY (k, id)) SINGLE",
-    "CREATE TABLE sale (id INT AUTO_INCREMENT PRIMARY KEY, code VARCHAR(9) UNIQUE, k INT, item INT, n INT, "
-    "FOREIGN KEY (k, item) REFERENCES stock (k, id)) SINGLE",
-    "CREATE TABLE line (code VARCHAR(9), at INT, PRIMARY KEY (code, at), FOREIGN KEY (code) REFERENCES sale (code)) SINGLE",
-    f"INSERT INTO stock SELECT 1, seq, 0 FROM seq_1_to_{KEYS}",
-    f"INSERT INTO counter SELECT seq, 0 FROM seq_1_to_{KEYS}",
-    f"INSERT INTO account SELECT seq, 0 FROM seq_1_to_{KEYS}",
-    f"INSERT INTO parent SELECT seq, CONCAT('a', seq), 0 FROM seq_1_to_{KEYS}",
-)
-TABLES = ("counter", "account", "stock", "journal", "parent", "child", "note", "bulk", "label", "sale", "line")
-VIOLATIONS = (
-    "SELECT name FROM parent WHERE name IS NOT NULL GROUP BY name HAVING COUNT(*) > 1",
-    "SELECT code FROM bulk GROUP BY code HAVING COUNT(*) > 1",
-    "SELECT 1 FROM label GROUP BY n DIV 2 HAVING COUNT(*) > 1",
-    "SELECT 1 FROM label GROUP BY LEFT(name, 2) HAVING COUNT(*) > 1",
-    "SELECT id FROM child GROUP BY id, k HAVING COUNT(*) > 1",
-    "SELECT id FROM child WHERE parent NOT IN (SELECT id FROM parent)",
-    "SELECT id FROM note WHERE parent NOT IN (SELECT id FROM parent)",
-    "SELECT code FROM line WHERE code NOT IN (SELECT code FROM sale WHERE code IS NOT NULL)",
-    "SELECT id FROM account a WHERE n <> (SELECT COALESCE(SUM(n), 0) FROM journal WHERE account = a.id)",
-)
+CLIENTS, DEADLOCK = 4, "ERROR 1213"
+REFUSALS = {"ERROR 1062", "ERROR 1451", "ERROR 1452"}
+LEVELS = ("READ-COMMITTED", "READ-COMMITTED", *["REPEATABLE-READ"] * 5, "SERIALIZABLE")
+ROW = "k, CAST(id AS CHAR), CAST(u AS CHAR), g, n, v, born"
+K, ID, U, G, BORN = 0, 1, 2, 3, 6
 
-
-@dataclass
-class Step:
-    """A statement. `increments` is the row that it raises by one; {read} in `sql` stands for the previous answer.
-
-    `repeats`: it must give the previous answer again."""
-
-    sql: str
-    increments: tuple[str, int] | None = None
-    repeats: bool = False
-
-
-def _increment(rng: random.Random, *, checks_snapshot: bool) -> list[Step]:
-    table, key = rng.choice(TABLES[:3]), rng.randint(1, KEYS)
-    value, row = f"'{key}'" if table == "account" else key, (table, key)
-    where, new = (f"k = 1 AND id = {key}", f"1, {key}") if table == "stock" else (f"id = {value}", value)
-    read = f"SELECT n FROM {table} WHERE {where}" + rng.choice([" FOR UPDATE", *[""] * checks_snapshot])
-    return rng.choice([
-        [Step(f"UPDATE {table} SET n = n + 1 WHERE {where}", row)],
-        [Step(f"INSERT INTO {table} VALUES ({new}, 0) ON DUPLICATE KEY UPDATE n = n + 1", row)],
-        [Step(read), Step(f"UPDATE {table} SET n = {{read}} + 1 WHERE {where}", row)],
-    ])  # fmt: skip
-
-
-def _repeated_read(rng: random.Random) -> list[Step]:
-    """Read the same rows by their key and by a scan."""
-    read = rng.choice(["SELECT * FROM child WHERE", "SELECT * FROM stock WHERE k = 1 AND"]) + f" {rng.randint(1, KEYS)} = id"
-    return [Step(read), Step(f"{read} + 0".replace("k =", "k + 0 ="), repeats=True)]
-
-
-def _sale(rng: random.Random) -> list[Step]:
-    """Insert a parent and its children, among other changes to their keys."""
-    number, steps = rng.randint(1, 12), []
-    for _ in range(rng.randint(2, 5)):
-        code, at = f"'{rng.choice('sssS')}{number}'", rng.randint(1, 4)
-        steps.append(rng.choice([
-            *[f"INSERT INTO sale VALUES (NULL, {code}, 1, {rng.randint(1, KEYS + 2)}, 0){rng.choice(['', ' RETURNING id'])}"] * 3,
-            *[f"INSERT INTO line VALUES ({code}, {at})"] * 4,
-            f"UPDATE sale SET n = n + 1{rng.choice(['', f', code = {code}', f', item = {at}'])} WHERE code = {code}",
-            f"DELETE FROM line WHERE code = {code} AND at = {at}",
-            f"UPDATE sale SET code = 's{rng.randint(1, 12)}' WHERE code = {code}",
-            f"DELETE FROM {rng.choice(['sale', 'line'])} WHERE code = {code}",
-        ]))  # fmt: skip
-    return [Step(sql) for sql in steps]
-
-
-def _statement(rng: random.Random) -> str:
-    key, other, first = rng.randint(1, KEYS), rng.randint(1, KEYS), rng.randrange(1, 3000)
-    name, last, table = f"'{rng.choice('aAb')}{other}'", first + rng.choice([3, 30, 90, 200]), rng.choice(TABLES)
-    if rng.random() < 0.04:
-        return rng.choice([
-            f"UPDATE parent JOIN counter USING (id) SET parent.n = counter.n WHERE parent.id = {key}",
-            f"UPDATE parent SET n = (SELECT COUNT(*) FROM child) WHERE id = {key}",
-            f"DELETE FROM note WHERE id IN (SELECT id FROM child WHERE parent = {key})",
-            f"INSERT INTO parent VALUES ({key}, NULL, (SELECT SUM(n) FROM counter))",
-        ])  # fmt: skip
-    if rng.random() < 0.2:
-        row = f"label (id, name, n, parent) VALUES ({key % 9}, {name}, {first % 30}, {other})"
-        return rng.choice([
-            f"INSERT INTO {row}",
-            f"REPLACE INTO {row}",
-            f"INSERT INTO {row} ON DUPLICATE KEY UPDATE n = n + 2",
-            f"UPDATE label SET name = {name} WHERE id = {key % 9}",
-            f"UPDATE label SET n = n + 2, id = id + {other % 2} WHERE id >= {key % 9}",
-            f"DELETE FROM label WHERE half = {key % 15}",
-        ])  # fmt: skip
-    return rng.choice([
-        f"INSERT INTO parent VALUES ({key}, {name}, 0)",
-        f"INSERT IGNORE INTO parent VALUES ({key}, {name}, 0), ({other}, NULL, 0)",
-        f"INSERT INTO parent VALUES ({key}, {name}, 0) ON DUPLICATE KEY UPDATE n = n + 1",
-        f"REPLACE INTO parent VALUES ({key}, {name}, 0)",
-        f"UPDATE parent SET name = {name} WHERE id = {key}",
-        f"UPDATE parent SET id = {other} WHERE id = {key}",
-        f"UPDATE parent SET n = n + 1 WHERE {rng.choice([f'id = {key}', f'name = {name}'])}",
-        f"SELECT * FROM parent WHERE name = {name} FOR UPDATE",
-        f"DELETE FROM parent WHERE id = {key}",
-        f"INSERT INTO child VALUES ({key}, {first % 4}, {other})",
-        f"INSERT INTO child VALUES ({key}, {first % 4}, {other}), ({other}, {last % 4}, {key})",
-        f"UPDATE child SET parent = {other} WHERE id = {key}",
-        f"DELETE FROM {rng.choice(['child', 'note'])} WHERE id = {key}",
-        f"INSERT INTO note VALUES ({key}, {other})",
-        f"INSERT {rng.choice(['', 'IGNORE'])} INTO bulk SELECT seq, seq + {key}, 0, REPEAT('x', 300) FROM seq_{first}_to_{last}",
-        f"UPDATE bulk SET n = n + 1 WHERE id BETWEEN {first} AND {last}",
-        f"DELETE FROM bulk WHERE id BETWEEN {first} AND {last}",
-        f"SELECT * FROM {table}" if table != "bulk" else "SELECT COUNT(*), SUM(n * id) FROM bulk",
-        f"SELECT * FROM parent WHERE id = {key} {rng.choice(['', 'FOR UPDATE', 'LOCK IN SHARE MODE'])}",
-        f"SAVEPOINT s{key % 2}",
-        f"SAVEPOINT s{key % 2}",
-        f"{rng.choice(['ROLLBACK TO', 'ROLLBACK TO', 'RELEASE SAVEPOINT'])} s{key % 2}",
-    ])  # fmt: skip
-
-
-def _transaction(rng: random.Random, *, serial: bool) -> list[Step]:
-    if not serial and rng.random() < 0.4:
-        return [Step(_statement(rng))]
-    level, is_on = "SERIALIZABLE" if serial else rng.choice(LEVELS), rng.random() < 0.5
-    checks = level == "SERIALIZABLE" or level == "REPEATABLE READ" and is_on
-    steps = [Step(f"SET innodb_snapshot_isolation = {is_on}, SESSION tx_isolation = '{level.replace(' ', '-')}'"), Step("BEGIN")]
-    for _ in range(rng.choice([2, 3, 6] if serial else [2, 6, 16])):
-        steps += _increment(rng, checks_snapshot=checks) if rng.random() < 0.3 else [Step(_statement(rng))]
-        steps += _sale(rng) if not serial and rng.random() < 0.15 else []  # a rollback leaves gaps in generated ids
-        steps += _repeated_read(rng) if level == "REPEATABLE READ" and rng.random() < 0.15 else []
-    return [*steps, Step("COMMIT" if rng.random() < 0.9 else "ROLLBACK")]
+Ask = Callable[[str], Any]
+Rows = dict[Any, tuple[Any, ...]]
+"""A table's rows, by what identifies a row in InnoDB."""
 
 
 @contextmanager
 def database(shards: int, clients: int, **limits: Any) -> Iterator[list[Session]]:
     """Open a temporary database with these engine limits, and yield sessions on it."""
-    settings = Settings(shards=shards, private_views=True, innodb_stats_auto_recalc=False)
+    settings = Settings(shards=shards, innodb_stats_auto_recalc=False)
     with tempfile.TemporaryDirectory(prefix="fauna-interleavings-") as directory:
         with patch.object(engine, "engine_settings", return_value=replace(engine.engine_settings(settings), **limits)):
             node = Instance.open(Path(directory, "data"), settings)
@@ -206,10 +78,8 @@ def answer(session: Session, sql: str, *, inline: bool = True) -> Any:
         try:
             result = session.execute(sql, inline=inline)
             found = sorted(result.rows, key=repr) if result.columns else result.affected_rows
-            # A commit across shards may need a write lock that another session was granted. That session is not running now.
-            while result.durable is not None and not result.durable.wait(STALLED_S):
-                for other in session.instance.sessions.listed():
-                    other.transactions.yield_write_lock()
+            if result.durable is not None:
+                result.durable.wait()
             return found
         except MustMove:
             inline = False
@@ -218,145 +88,396 @@ def answer(session: Session, sql: str, *, inline: bool = True) -> Any:
                 raise
         except SqlError as problem:
             return f"ERROR {problem.errno}"
-        finally:
-            for shard in session.storage.shards:  # a grace period would make the schedule depend on time
-                if shard.queue._grace is not None:
-                    shard.queue._end_grace(shard.queue._grace)
+
+
+@contextmanager
+def spilling() -> Iterator[None]:
+    """Lower the engine's limits, so that small transactions spill to files and lock whole tables."""
+    limits = {
+        changes: {"ROWS_IN_MEMORY": 3, "_CHUNK_ROWS": 2},
+        transaction: {"ROWS_IN_MEMORY": 3, "LOCKS_MAX": 3, "_LISTED_ROWS_MAX": 2},
+        snapshots: {"_ROWS_MAX": 2},
+    }
+    with ExitStack() as stack:
+        for module, values in limits.items():
+            stack.enter_context(patch.multiple(module, **values))
+        yield
+
+
+# -- tables
+
+
+@dataclass(frozen=True)
+class Family:
+    """The tables p{name} and c{name}. In both, `v` names the last statement that wrote the row, and `born` the first.
+
+    In the parent, `id` and the unique `u` have the `type`. The child's `u` refers to the parent if there is an `action`."""
+
+    name: str
+    type: str
+    values: tuple[str, ...]
+    key: str = "PRIMARY KEY (id), UNIQUE (u)"
+    action: str = "ON DELETE CASCADE ON UPDATE CASCADE"
+    has_triggers: bool = False
+
+    @property
+    def is_composite(self) -> bool:
+        return "(k, id)" in self.key
+
+    @property
+    def tables(self) -> tuple[str, ...]:
+        return f"p{self.name}", f"c{self.name}", *[f"log{self.name}"] * self.has_triggers
+
+    def schema(self) -> Iterator[str]:
+        name, rest, first = self.name, "g INT NOT NULL, n INT NOT NULL, v INT, born INT", "k, " * self.is_composite
+        reference = f", FOREIGN KEY ({first}u) REFERENCES p{name} ({first}id) {self.action}" * bool(self.action)
+        yield f"CREATE TABLE p{name} (k INT NOT NULL, id {self.type}, u {self.type}, {rest}, {self.key})"
+        yield f"CREATE TABLE c{name} (k INT NOT NULL, id INT PRIMARY KEY, u {self.type}, {rest}, KEY (g){reference})"
+        if self.has_triggers:
+            yield f"CREATE TABLE log{name} (k INT, id INT PRIMARY KEY, u INT, {rest})"
+            for event, row in (("INSERT", "NEW"), ("UPDATE", "NEW"), ("DELETE", "OLD")):
+                yield (
+                    f"CREATE TRIGGER {event}{name} AFTER {event} ON p{name} FOR EACH ROW INSERT INTO log{name} "
+                    f"VALUES (1, {row}.g, NULL, {row}.g, 1, 0, 0) ON DUPLICATE KEY UPDATE n = n + 1"
+                )
+
+    def folded(self, text: str | None) -> str | None:
+        """Return a text that is equal for values which a unique key takes for the same."""
+        if text is None or self.name not in ("text", "composite", "prefix"):
+            return text
+        return text.lower().rstrip()[:2]
+
+    def identity(self, table: str, row: tuple[Any, ...]) -> Any:
+        if table[0] != "p":
+            return row[ID]
+        return (row[K] * self.is_composite, self.folded(row[ID])) if "PRIMARY" in self.key else row[BORN]
+
+
+def _quoted(template: str, values: str = "123456") -> tuple[str, ...]:
+    return tuple(f"'{template.format(each)}'" for each in values)
+
+
+NUMBERS, TEXTS = tuple("123456"), (*_quoted("{}", "aAbcCde"), "'b '")
+RESTRICT, SET_NULL = "ON DELETE RESTRICT", "ON DELETE SET NULL ON UPDATE SET NULL"
+FAMILIES = (
+    Family("int", "INT", NUMBERS),
+    Family("restrict", "INT", NUMBERS, "PRIMARY KEY (id), UNIQUE (u), KEY (g)", RESTRICT),
+    Family("fired", "INT", NUMBERS, has_triggers=True),
+    Family("unsigned", "BIGINT UNSIGNED", ("0", "1", "2", *[str(2**64 - n) for n in (1, 2, 3)]), action=SET_NULL),
+    Family("text", "VARCHAR(9)", TEXTS, has_triggers=True),
+    Family("exact", "VARCHAR(9) COLLATE utf8mb4_bin", _quoted("{}", "aAbBcC"), action=RESTRICT),
+    Family("bytes", "VARBINARY(9)", _quoted("{}", "aAbBcC")),
+    Family("decimal", "DECIMAL(8,2)", ("-1", "0", "1", "1.0", "1.5", "1.50", "2.25", "3"), action=SET_NULL),
+    Family("wide", "DECIMAL(30,5)", ("-1", "0", "1", "1.0", "1.5", "12345678901234567890123.5", "3")),
+    Family("double", "DOUBLE", ("-1", "0", "1", "1e0", "1.5", "2.25", "3"), action=RESTRICT),
+    Family("date", "DATE", _quoted("2024-02-0{}")),
+    Family("moment", "DATETIME(3)", _quoted("2024-02-01 00:00:00.{}"), action=RESTRICT),
+    Family("uuid", "UUID", _quoted("00000000-0000-0000-0000-00000000000{}"), action=SET_NULL),
+    Family("composite", "VARCHAR(9)", TEXTS[:4], "PRIMARY KEY (k, id), UNIQUE (k, u)"),
+    Family("prefix", "VARCHAR(9)", ("'aa1'", "'AA2'", "'bb1'", "'bb2'", "'c'", "'d'"), "PRIMARY KEY (id(2)), UNIQUE (u(2))", ""),
+    Family("unique", "INT", NUMBERS, "UNIQUE (id), UNIQUE (u)"),
+    Family("heap", "INT", NUMBERS, "KEY (g)", ""),
+)
+
+
+# -- statements
+
+
+@dataclass
+class Step:
+    """A statement. A plain read has its `table`, and `wants` the rows that it must return of those which it sees."""
+
+    sql: str
+    table: str = ""
+    wants: Callable[[tuple[Any, ...]], bool] | None = None
+    found: Any = None
+    seen: Rows = field(default_factory=dict)
+
+
+class Statements:
+    """Random statements on one family of tables. Their outcomes do not depend on the order in which rows are visited."""
+
+    def __init__(self, rng: random.Random, family: Family, stamps: Iterator[int]) -> None:
+        self.rng, self.family, self.stamps = rng, family, stamps
+        self.parent, self.child = family.tables[:2]
+
+    def _value(self, nulls: float = 0) -> str:
+        return "NULL" if self.rng.random() < nulls else self.rng.choice(self.family.values)
+
+    def _id(self, table: str) -> str:
+        return self._value() if table == self.parent else self.rng.choice(NUMBERS)
+
+    def _k(self) -> int:
+        return self.rng.randint(1, 1 + self.family.is_composite)
+
+    def _row(self, table: str) -> str:
+        stamp, u = next(self.stamps), self._value(0.5 if table == self.parent else 0.1)
+        return f"({self._k()}, {self._id(table)}, {u}, {self.rng.randint(1, 3)}, 0, {stamp}, {stamp})"
+
+    def _key(self, table: str) -> str:
+        column = "u" if table == self.parent and self.rng.random() < 0.3 else "id"
+        return f"k = {self._k()} AND " * (self.family.is_composite and table == self.parent) + f"{column} = {self._id(table)}"
+
+    def _search(self, table: str) -> str:
+        rng, one, other, g = self.rng, self._id(table), self._id(table), self.rng.randint(1, 3)
+        return rng.choice([
+            f"g = {g}", f"g = {g} AND n < 2", f"id > {one}", f"id BETWEEN {one} AND {other}", f"id IN ({one}, {other})",
+            f"id = {one} AND g = {g}", f"id = {one} OR g = {g}", f"u = {self._value()}", "u IS NULL", f"u <= {self._value()}",
+            f"g >= {g} ORDER BY k, id, born LIMIT {rng.randint(1, 2)}", f"n < 3 ORDER BY id DESC, k DESC, born LIMIT 1",
+        ])  # fmt: skip
+
+    def _table(self) -> str:
+        return self.parent if self.rng.random() < 0.6 else self.child
+
+    def on_one_row(self) -> str:
+        """Return a statement that READ COMMITTED isolates too, if it finds or inserts its row."""
+        rng, table = self.rng, self._table()
+        if self.family.name == "heap":
+            table = self.child
+        key, stamp = self._key(table), f"v = {next(self.stamps)}"
+        return rng.choice([
+            *[f"INSERT INTO {table} VALUES {self._row(table)}"] * 3,
+            f"INSERT INTO {table} VALUES {self._row(table)} ON DUPLICATE KEY UPDATE n = n + 1, {stamp}",
+            f"UPDATE {table} SET n = n + 1, {stamp} WHERE {key}",
+            f"UPDATE {table} SET g = {rng.randint(1, 3)}, {stamp} WHERE {key}",
+            f"UPDATE {table} SET u = {self._value(0.2)}, {stamp} WHERE {key}",
+            f"UPDATE {table} SET id = {self._id(table)}, {stamp} WHERE {key}",
+            f"DELETE FROM {table} WHERE {key}",
+            f"SELECT {ROW} FROM {table} WHERE {key} {rng.choice(['FOR UPDATE', 'LOCK IN SHARE MODE'])}",
+        ])  # fmt: skip
+
+    def locking(self) -> str:
+        if self.rng.random() < 0.45:
+            return self.on_one_row()
+        rng, table, parent, child = self.rng, self._table(), self.parent, self.child
+        search, v, g = self._search(table), next(self.stamps), rng.randint(1, 3)
+        lock, join = rng.choice(["FOR UPDATE", "LOCK IN SHARE MODE"]), f"{parent} p JOIN {child} c ON c.u = p.id AND c.k = p.k"
+        one, of_parent = rng.choice(NUMBERS), f"{child}.u = {parent}.id AND {child}.k = {parent}.k"
+        return rng.choice([
+            f"INSERT INTO {table} VALUES {self._row(table)}, {self._row(table)}",
+            f"INSERT IGNORE INTO {table} VALUES {self._row(table)}, {self._row(table)}",
+            f"INSERT IGNORE INTO {table} VALUES {self._row(table)}",
+            f"REPLACE INTO {table} VALUES {self._row(table)}",
+            f"INSERT INTO {table} VALUES {self._row(table)}, {self._row(table)} ON DUPLICATE KEY UPDATE g = VALUES(g), v = {v}",
+            f"INSERT INTO {table} VALUES {self._row(table)} ON DUPLICATE KEY UPDATE u = {self._value()}, v = {v}",
+            f"INSERT INTO {child} SELECT 1, {one}, NULL, {g}, COUNT(*), {v}, {v} FROM {table} WHERE g = {g}",
+            f"INSERT INTO {child} SELECT 1, {one}, NULL, {g}, 0, {v}, {v} FROM DUAL "
+            f"WHERE NOT EXISTS (SELECT 1 FROM {table} WHERE {self._key(table)})",
+            f"UPDATE {table} SET n = n + 1, v = {v} WHERE {search}",
+            f"UPDATE {table} SET g = {g}, v = {v} WHERE {search}",
+            f"UPDATE {table} SET g = g WHERE {search}",
+            f"UPDATE IGNORE {child} SET u = {self._value()}, v = {v} WHERE id = {one}",
+            f"UPDATE {parent} SET n = (SELECT COUNT(*) FROM {child} WHERE {of_parent}), v = {v} WHERE {self._search(parent)}",
+            f"UPDATE {join} SET c.n = c.n + 1, c.v = {v} WHERE {rng.choice('pc')}.g = {g}",
+            f"DELETE FROM {table} WHERE {search}",
+            f"DELETE IGNORE FROM {parent} WHERE {self._key(parent)}",
+            f"DELETE FROM {parent} WHERE g = {g} AND NOT EXISTS (SELECT 1 FROM {child} WHERE {of_parent})",
+            *[f"SELECT {ROW} FROM {table} WHERE {search} {lock}"] * 2,
+            f"SELECT COUNT(*), MAX(n) FROM {table} WHERE g = {g} {lock}",
+            f"SELECT p.v, c.v FROM {join} WHERE {rng.choice('pc')}.g = {g} {lock}",
+        ])  # fmt: skip
+
+    def plain_read(self) -> Step:
+        table, g, one = self._table(), self.rng.randint(1, 3), self.rng.choice(NUMBERS)
+        choices = [("TRUE", lambda row: True), (f"g = {g}", lambda row: row[G] == g), ("u IS NULL", lambda row: row[U] is None)]
+        if table == self.child or self.family.type == "INT":
+            choices += [(f"id = {one}", lambda row: row[ID] == one)] * 2
+        condition, wants = self.rng.choice(choices)
+        return Step(f"SELECT {ROW} FROM {table} WHERE {condition}", table, wants)
+
+    def transaction(self, level: str) -> list[Step]:
+        rng, steps, has_savepoint = self.rng, [], False
+        for _ in range(rng.choice([1, 2, 2, 3, 4, 6])):
+            kind = rng.random()
+            if kind < 0.22:
+                steps.append(self.plain_read())
+            elif kind < 0.3 or kind < 0.45 and has_savepoint:
+                steps.append(Step("ROLLBACK TO s" if has_savepoint else "SAVEPOINT s"))
+                has_savepoint = True
+            else:
+                steps.append(Step(self.on_one_row() if level == "READ-COMMITTED" else self.locking()))
+        return [Step("BEGIN"), *steps, Step("COMMIT" if rng.random() < 0.85 else "ROLLBACK")]
+
+
+# -- schedules
 
 
 @dataclass
 class Client:
-    """A session with the rest of its transaction, and what that has done so far."""
+    """A connection with the steps that it has yet to run, and those of its open transaction that are not undone."""
 
     session: Session
-    steps: list[Step] = field(default_factory=list)
+    level: str
+    checks: bool
+    steps: list[Step]
+    done: list[Step] = field(default_factory=list)
     ticket: Ticket | None = None
-    answers: list[tuple[str, Any]] = field(default_factory=list)
-    increments: list[tuple[str, int]] = field(default_factory=list)
-    savepoints: dict[str, int] = field(default_factory=dict)
-
-    def may_run(self) -> bool:
-        """A cross-shard commit waits inside its call, so it runs only when no other session has a write lock."""
-        if self.ticket is not None:
-            return self.ticket.done()
-        shards, own = self.session.storage.shards, self.session.transactions.current
-        commits = len(self.steps) == 1 and len(shards) > 1 and (own is None or not own.holds_lock)
-        return not commits or not any(each.queue.held and each.queue._offer is None for each in shards)
+    snapshot: dict[str, Rows] | None = None
+    savepoint: int = 0
+    locked: set[str] = field(default_factory=set)  # the tables that it has read with a lock
 
 
-@dataclass
-class Outcome:
-    """The statements of a run with their answers, its committed transactions that wrote, and its final rows."""
+class Schedule:
+    """One schedule. `serial` runs statements in the database that has only the transactions which have ended."""
 
-    log: list[str] = field(default_factory=list)
-    committed: list[tuple[str, Any]] = field(default_factory=list)
-    increments: Counter[tuple[str, int]] = field(default_factory=Counter)
-    rows: list[Any] = field(default_factory=list)
-    rebases: int = 0
-    imports: int = 0
+    def __init__(self, family: Family, serial: Ask, counts: Counter[str]) -> None:
+        self.family, self.serial, self.counts = family, serial, counts
+        self.log: list[str] = []
+
+    def rows(self, ask: Ask, table: str) -> Rows:
+        return {self.family.identity(table, row): row for row in ask(f"SELECT {ROW} FROM {table}")}
+
+    def advance(self, client: Client) -> None:
+        step, name = client.steps[0], client.session.client.connection_id
+        try:
+            step.found, client.ticket = answer(client.session, step.sql, inline=client.ticket is None), None
+        except MustWait as waiting:
+            client.ticket = waiting.ticket
+            self.log.append(f"{name}> {step.sql} -- waits")
+            self.counts["waits"] += 1
+            assert step.wants is None or client.level == "SERIALIZABLE", "a plain read waits"
+            return
+        self.log.append(f"{name}> {step.sql} -- {step.found}")
+        del client.steps[0]
+        self.counts["statements"] += 1
+        if step.found == DEADLOCK:
+            assert client.done, "a single statement is a deadlock's victim"
+            self.counts["1213"] += 1
+            client.steps, step = [], Step("ROLLBACK", found=0)
+        assert not isinstance(step.found, str) or step.found in REFUSALS, "an unexpected error"
+        if step.wants is not None and (client.level != "SERIALIZABLE" or not client.done):
+            if client.snapshot is None or client.level == "READ-COMMITTED" or not client.done:
+                read = {each.table for each in (step, *client.steps) if each.table}
+                client.snapshot = {table: self.rows(self.serial, table) for table in read}
+            step.seen = client.snapshot[step.table]
+        else:
+            step.wants = None
+        if step.sql.endswith(("FOR UPDATE", "SHARE MODE")):
+            client.locked |= {table for table in self.family.tables if table in step.sql}
+        if step.sql == "SAVEPOINT s":
+            client.savepoint = len(client.done)
+        elif step.sql == "ROLLBACK TO s":
+            del client.done[client.savepoint :]
+        elif client.level != "READ-COMMITTED" or step.wants or step.found not in (0, [], *REFUSALS) or " " not in step.sql:
+            client.done.append(step)
+        if client.done and (client.done[0].sql != "BEGIN" or step.sql in ("COMMIT", "ROLLBACK")):
+            self.repeat(client)
+            client.done = []
+
+    def repeat(self, client: Client) -> None:
+        """Run an ended transaction in the serial database, and compare the answers."""
+        latest = {table: self.rows(self.serial, table) for table in {step.table for step in client.done if step.wants}}
+        own: dict[str, dict[Any, Any]] = {table: {} for table in latest}
+        read: dict[str, Rows] = {table: {} for table in latest}
+        taken: set[tuple[str, int, Any]] = set()  # the unique values of own rows
+        guards = client.checks and client.level == "REPEATABLE-READ"
+        for step in client.done:
+            if step.wants is not None:
+                self.check_read(step, own[step.table], latest[step.table], taken)
+                read[step.table] |= {self.family.identity(step.table, row): row for row in step.found}
+                continue
+            found = self.serial(step.sql)
+            assert found == step.found or isinstance(found, str) and step.found in REFUSALS, f"serially: {step.sql} -- {found}"
+            for table, before in latest.items() if type(found) is int and found else ():
+                after = latest[table] = self.rows(self.serial, table)
+                for key in [key for key in before.keys() | after.keys() if before.get(key) != after.get(key)]:
+                    if guards and key not in own[table] and key in before and table not in client.locked:
+                        assert read[table].get(key, before[key]) == before[key], f"{step.sql} rests on a stale read of {key}"
+                    own[table][key] = after.get(key)
+                    for row in filter(None, (before.get(key), after.get(key))):
+                        taken |= {(table, at, self.family.folded(row[at])) for at in (ID, U) if row[at] is not None}
+
+    def check_read(self, step: Step, own: dict[Any, Any], latest: Rows, taken: set[tuple[str, int, Any]]) -> None:
+        assert step.wants is not None
+        expected = {key: row for key, row in (step.seen | own).items() if row is not None and step.wants(row)}
+        # InnoDB shows an outdated row beside an own one that has its unique value. A table here cannot hold both.
+        hidden = {
+            row for key, row in expected.items()
+            if row != latest.get(key) and any((step.table, at, self.family.folded(row[at])) in taken for at in (ID, U))
+        }  # fmt: skip
+        wanted = sorted([row for row in expected.values() if row in step.found or row not in hidden], key=repr)
+        assert step.found == wanted, f"its snapshot has: {step.sql} -- {wanted}"
+
+    def run(self, rng: random.Random, sessions: list[Session], stamps: Iterator[int]) -> None:
+        statements, clients = Statements(rng, self.family, stamps), []
+        for session in sessions[: rng.randint(2, CLIENTS)]:
+            level, checks = rng.choice(LEVELS), rng.random() < 0.5
+            steps = statements.transaction(level)
+            if rng.random() < 0.25:
+                level = "REPEATABLE-READ"
+                steps = [statements.plain_read() if rng.random() < 0.15 else Step(statements.locking()) for _ in range(3)]
+            setting = f"SET innodb_snapshot_isolation = {int(checks)}, tx_isolation = '{level}'"
+            answer(session, setting)
+            self.log.append(f"{session.client.connection_id}> {setting}")
+            clients.append(Client(session, level, checks, steps))
+        storage = sessions[0].storage
+        while any(client.steps for client in clients):
+            ready = [each for each in clients if each.steps and (each.ticket is None or each.ticket.done())]
+            if not ready:  # a rollback may have been left to the background
+                storage.engine.maintain()
+                ready = [each for each in clients if each.ticket is not None and each.ticket.wait(1)]
+            assert ready, "all connections wait"
+            self.advance(rng.choice(ready))
+            if rng.random() < 0.01:
+                self.log.append("-- the image is rebased")
+                with storage.engine.latch:
+                    rng.choice(storage.shards).image.drop()
+        for table in self.family.tables:
+            ours, theirs = (ask(f"SELECT {ROW} FROM {table}") for ask in (partial(answer, sessions[0]), self.serial))
+            assert ours == theirs, f"{table} has {ours}, but serially {theirs}"
 
 
-def _advance(client: Client, outcome: Outcome) -> None:
-    session, step = client.session, client.steps[0]
-    sql = step.sql.format(read=client.answers[-1][1][0][0]) if "{read}" in step.sql else step.sql
-    has_written = session.transactions.current is not None and session.transactions.current.has_written
-    try:
-        found, client.ticket = answer(session, sql, inline=client.ticket is None), None
-    except MustWait as waiting:
-        client.ticket = waiting.ticket
-        outcome.log.append(f"{session.client.connection_id}> {sql} -- waits")
-        return
-    outcome.log.append(f"{session.client.connection_id}> {sql} -- {found}")
-    del client.steps[0]
-    client.answers.append((sql, found))
-    if isinstance(found, str):
-        assert int(found.split()[1]) in EXPECTED_ERRORS, "\n".join(outcome.log[-25:])
-        if found == f"ERROR {DEADLOCK}":
-            client.steps = []
-    elif step.repeats:
-        assert found == client.answers[-2][1], "\n".join(outcome.log[-25:])
-    elif step.increments is not None:
-        client.increments.append(step.increments)
-    elif sql.startswith("SAVEPOINT"):
-        client.savepoints[sql[-2:]] = len(client.increments)
-    elif sql.startswith("ROLLBACK TO"):
-        del client.increments[client.savepoints[sql[-2:]] :]
-    elif sql == "COMMIT":
-        outcome.increments.update(client.increments)
-        outcome.committed += client.answers if has_written else []
+def _ask_mariadb(connection: pymysql.Connection, sql: str) -> Any:
+    with connection.cursor() as cursor:
+        try:
+            affected = cursor.execute(sql)
+        except pymysql.MySQLError as problem:
+            return f"ERROR {problem.args[0]}"
+        return sorted(cursor.fetchall(), key=repr) if cursor.description else affected
 
 
-def _check_invariants(session: Session, outcome: Outcome) -> None:
-    for sql in VIOLATIONS:
-        assert answer(session, sql) == [], sql
-    stored = {(table, int(key)): n for table in TABLES[:3] for key, n in answer(session, f"SELECT id, n FROM {table} WHERE n")}
-    assert stored == outcome.increments, "an update is lost"
-    for shard in session.storage.shards:
-        assert shard.integrity_errors() == [] and not shard.row_locks and not shard.starts.snapshots
-        if shard.views is not None:
-            outcome.rebases += shard.views.rebases
-            outcome.imports += shard.views.imports
-    assert {row[0] for row in answer(session, "CALL fauna.verify()")} == {"ok"}
-
-
-def run(seed: int, shards: int, steps: int, *, serial: bool, **limits: Any) -> Outcome:
-    """Run one schedule and check the invariants."""
-    rng, outcome = random.Random(seed), Outcome()
-    with database(shards, CLIENTS, **LIMITS | limits) as sessions:
-        for sql in SCHEMA:
-            run_on(sessions[0], sql)
-        clients = [Client(session) for session in sessions]
-        while len(outcome.log) < steps or any(client.steps for client in clients):
-            for at, client in enumerate(clients):
-                if not client.steps and len(outcome.log) < steps:
-                    clients[at] = Client(client.session, _transaction(rng, serial=serial))
-            ready = [client for client in clients if client.steps and client.may_run()]
-            for client in clients:
-                if not ready and client.steps and client.ticket is None:  # the others wait for one that cannot commit
-                    client.steps, ready = [Step("ROLLBACK")], [client]
-            assert ready and len(outcome.log) < steps + 1000, "\n".join(["no session makes progress", *outcome.log[-30:]])
-            _advance(rng.choice(ready), outcome)
-            if rng.random() < 0.05:
-                rng.choice(sessions[0].storage.shards)._checkpointer.checkpoint()
-        _check_invariants(sessions[0], outcome)
-        outcome.rows = [answer(sessions[0], f"SELECT * FROM {table}") for table in TABLES]
-    return outcome
-
-
-def check(seed: int, shards: int, steps: int, *, serial: bool) -> Outcome:
-    """Run a schedule with private views, and raise AssertionError if an oracle disagrees."""
-    outcome = run(seed, shards, steps, serial=serial)
-    if serial:
-        with database(shards, 1) as (session,):
-            for sql in SCHEMA:
-                run_on(session, sql)
-            for sql, found in outcome.committed:
-                assert answer(session, sql) == found, f"{sql} -- {found}"
-            assert [answer(session, f"SELECT * FROM {table}") for table in TABLES] == outcome.rows
-        return outcome
-    replayed = run(seed, shards, steps, serial=False, views_max=0)
-    for at, (ours, theirs) in enumerate(zip(outcome.log, replayed.log, strict=False)):
-        assert ours == theirs, "\n".join([*[line[:200] for line in outcome.log[max(at - 25, 0) : at]], ours, "replay:", theirs])
-    assert outcome.rows == replayed.rows
-    return outcome
+def check(seed: int, shards: int, schedules: int, oracle: Server | None = None) -> Counter[str]:
+    """Run schedules, and return counts of what has happened. The serial database is on the `oracle`, or else embedded."""
+    rng, counts, stamps = random.Random(seed), Counter[str](), count(1)
+    with ExitStack() as stack:
+        sessions = stack.enter_context(database(shards, CLIENTS))
+        if oracle is None:
+            serial = partial(answer, stack.enter_context(database(1, 1))[0])
+        else:
+            stack.enter_context(oracle.database("interleavings"))
+            serial = partial(_ask_mariadb, stack.enter_context(oracle.connect(database="interleavings")))
+        for sql in [sql for family in FAMILIES for sql in family.schema()]:
+            assert answer(sessions[0], sql) == serial(sql) == 0, sql
+        for number in range(schedules):
+            schedule = Schedule(FAMILIES[number // 10 % len(FAMILIES)], serial, counts)
+            before = [serial(f"SELECT {ROW} FROM {table}") for table in schedule.family.tables[:2]]
+            try:
+                schedule.run(rng, sessions, stamps)
+            except Exception as problem:
+                heading = f"seed {seed}, {shards} shards, schedule {number}, {schedule.family.name} keys"
+                problem.add_note("\n".join([heading, *map(str, before), *schedule.log]))
+                raise
+            counts["schedules"] += 1
+        assert {row[0] for row in answer(sessions[0], "CALL fauna.verify()")} == {"ok"}
+        left = sessions[0].storage.engine
+        assert not (left.open or left.claims or left.snapshots)
+    return counts
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--runs", type=int, default=10)
-    parser.add_argument("--steps", type=int, default=1500)
-    parser.add_argument("--spilling", action="store_true", help="make most write sets spill, and check the invariants")
+    parser.add_argument("--schedules", type=int, default=1000, help="for each number of shards")
     parser.add_argument("--shards", type=int, nargs="+", default=[1, 4])
+    parser.add_argument("--spilling", action="store_true", help="treat most transactions as large ones")
+    parser.add_argument("--mariadb", action="store_true", help="repeat the transactions on MariaDB")
     args = parser.parse_args()
-    for seed in range(args.seed, args.seed + args.runs):
+    with ExitStack() as stack:
+        oracle = stack.enter_context(mariadb.start()) if args.mariadb else None
+        if args.spilling:
+            stack.enter_context(spilling())
         for shards in args.shards:
-            print(f"seed {seed}, {shards} shards: ", end="", flush=True)
-            if args.spilling:
-                outcome = run(seed, shards, args.steps, serial=False, **SPILLING)
-            else:
-                outcome = check(seed, shards, args.steps, serial=seed % 3 == 0)
-            print(f"{outcome.increments.total()} increments, {outcome.rebases} rebases, {outcome.imports} imports")
+            print(f"seed {args.seed}, {shards} shards: {dict(check(args.seed, shards, args.schedules, oracle))}", flush=True)
     return 0
 
 

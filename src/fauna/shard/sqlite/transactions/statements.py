@@ -462,9 +462,14 @@ class Statements:
             transaction.lock_changes(changes)
             for name, rowid in capture.parents:
                 transaction.lock_rows(self._image.table(name), (rowid,), shared=True)
-            for table, _, _, new in changes[-1:] if isinstance(failed, RaisedByTrigger) else ():
-                for reference in table.parents if new is not None else ():
-                    transaction.await_related(table, reference, new)
+            # The parent that is missing, or the children that restrict, stay so until the transaction ends.
+            for table, _, old, new in changes[-1:] if isinstance(failed, RaisedByTrigger) else ():
+                for references, row, other in ((table.parents, new, old), (table.children, old, new)):
+                    for reference in references if row is not None else ():
+                        key = table.picker(reference.columns)
+                        if other is None or key(other) != key(row) or not reference.columns:
+                            related = self._image.table(reference.other)
+                            transaction.lock_range(related, related.with_values(reference.other_columns, (key(row),)), shared=True)
 
     def _lock_duplicates(self, sql: str, params: Params) -> None:
         """Share-lock the rows that have caused a duplicate key. If another transaction has written one, it may not stay."""

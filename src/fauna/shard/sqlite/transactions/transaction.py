@@ -39,6 +39,7 @@ LOCKS_MAX: Final = 10_000
 """The most rows of a table that a transaction locks one by one. Beyond that it locks the table."""
 _LISTED_ROWS_MAX: Final = 1_000  # of a table, in a transaction whose changes have spilled
 _LISTED_BYTES_MAX: Final = 64 << 20
+_SEARCHES_MAX: Final = 100_000  # each further one locks its whole table
 _LOCKED_ROWS_TESTED_MAX: Final = 64
 _CLAIMS_OF_ROW_MAX: Final = 64  # a table has no more keys
 _INLINE_ROWS_MAX: Final = 500  # of a transaction that ends on the event loop
@@ -343,7 +344,7 @@ class Transaction:
             if blocked is not None:
                 self.wait_for(blocked if keeps else blocked._replace(key=None))
         if keeps and not mine.is_whole:
-            mine.keep(wanted, self._searches)
+            mine.keep(wanted if len(self._searches) < _SEARCHES_MAX else all_rows(), self._searches)
 
     def lock_rows(self, table: Table, keys: Iterable[Hashable], *, shared: bool, waits_in_turn: bool = True) -> None:
         """Lock rows, or other keys of a table. Unless it `waits_in_turn`, the waiter does not get the lock but tries again."""
