@@ -40,7 +40,7 @@ from fauna.sqltypes import MustMove, MustWait, Ticket
 from tests.harness import Server, mariadb
 from tests.unit.session.running import run_on
 
-CLIENTS, DEADLOCK = 4, "ERROR 1213"
+CLIENTS, STEPS_MAX, DEADLOCK = 4, 100, "ERROR 1213"
 REFUSALS = {"ERROR 1062", "ERROR 1451", "ERROR 1452"}
 LEVELS = ("READ-COMMITTED", "READ-COMMITTED", *["REPEATABLE-READ"] * 5, "SERIALIZABLE")
 ROW = "k, CAST(id AS CHAR), CAST(u AS CHAR), g, n, v, born"
@@ -416,7 +416,7 @@ class Schedule:
             if not ready:  # a rollback may have been left to the background
                 storage.engine.maintain()
                 ready = [each for each in clients if each.ticket is not None and each.ticket.wait(1)]
-            assert ready, "all connections wait"
+            assert ready and len(self.log) < STEPS_MAX, "all connections wait"
             self.advance(rng.choice(ready))
             if rng.random() < 0.01:
                 self.log.append("-- the image is rebased")

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
+from functools import partial
+from operator import contains
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fauna.chain.encoding import text
@@ -46,12 +48,23 @@ def all_rows(*tests: Callable[[Row], bool]) -> Range:
 
 
 class Blocked(NamedTuple):
-    """A lock that others have. `key` is the row that the waiter should get when they are done; None if it only tries again."""
+    """A lock that others have. `key` is the row that the waiter should get when they are done; None if it only tries again.
+
+    Such a waiter sleeps on while the holder is open and the cause `lasts`. A needless try would hide it from deadlock detection."""
 
     table: Any  # None for a wait that concerns no table
     holders: Sequence[Any]
     key: Hashable = None
     shared: bool = False
+    lasts: Callable[[], bool] = bool
+
+    def without_turn(self) -> Blocked:
+        """Return a wait for the same lock that only tries again."""
+        table, holders, key, shared, _ = self
+        if key is None:
+            return self
+        theirs = table.users[holders[0]]
+        return Blocked(table, holders, lasts=lambda: theirs.holds(key, shared=shared) or theirs.wanted == key)
 
 
 class Footprint:
@@ -97,14 +110,18 @@ class Footprint:
         count[0] = len(changes)
         return [change for key in keys for change in index.get(key, ())]
 
-    def searches_for(self, row: Row | None) -> bool:
-        """Return whether one of the locked ranges has this row."""
+    def searches_for(self, row: Row | None) -> Blocked | None:
+        """Find a locked range that has this row."""
         if row is not None:
             for key_of, by_key in self.searches.items():
-                for each in by_key.get(key_of(row), ()):
+                for each in (ranges := by_key.get(key_of(row), ())):
                     if not each.tests or all(test(row) for test in each.tests):
-                        return True
-        return False
+                        return Blocked(self.table, (self.owner,), lasts=partial(contains, ranges, each))
+        return None
+
+    def has_locks(self) -> bool:
+        searches = (ranges for by_key in self.searches.values() for ranges in by_key.values())
+        return bool(self.is_whole or self.rows or self.shares) or any(searches)
 
     def keep(self, locked: Range, kept: list[list[Range]]) -> None:
         """Lock a range. `kept` receives each list to which it is appended."""
@@ -234,7 +251,7 @@ class Table:
             if other.owner is owner:
                 continue
             if other.is_whole:
-                return Blocked(self, (other.owner,))
+                return Blocked(self, (other.owner,), lasts=other.has_locks)
             if other.changes:
                 for _, key, old, new in other.candidates(wanted):
                     if wanted.has(old) or wanted.has(new):
@@ -255,18 +272,23 @@ class Table:
             return blocked
         for other in others:
             if (other.searches or other.frees) and other is not mine:
-                if other.searches_for(old) or other.searches_for(new) or other.frees and new and self._has_freed(other, old, new):
-                    return Blocked(self, (other.owner,))
+                if blocked := other.searches_for(old) or other.searches_for(new):
+                    return blocked
+                if other.frees and new is not None and (freed := self._freed(other, old, new)):
+                    return Blocked(self, (other.owner,), freed[0][1]).without_turn()
         return None
 
-    def _has_freed(self, other: Footprint, old: Row | None, new: Row) -> bool:
-        """Return whether a row takes the value of a unique key that it would get back if `other` rolled back."""
+    def _freed(self, other: Footprint, old: Row | None, new: Row) -> list[Change]:
+        """Return changes of `other` whose rollback would need a value of a unique key that this row takes."""
         shape = self.shape
         if old is not None and shape.key_columns(old) == shape.key_columns(new):
-            return False
+            return []
         if shape.unique_keys is None:
-            return True
-        return any(None not in (key := key_of(new)) and other.candidates(Range(key_of, (key,))) for key_of in shape.unique_keys)
+            return other.changes
+        for key_of in shape.unique_keys:
+            if None not in (key := key_of(new)) and (found := other.candidates(Range(key_of, (key,)))):
+                return found
+        return []
 
     def unseen(self, reader: Transaction | None, position: int) -> Iterator[Footprint | frozenset[str]]:
         """Yield the changes of others that are in the image, but not in the state at this position."""

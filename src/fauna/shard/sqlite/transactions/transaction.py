@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
+from operator import contains
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from fauna.catalog.slot_map import SlotMap
@@ -60,7 +61,7 @@ class Transaction:
 
     __slots__ = (
         "_claims",
-        "_courteous_until_s", "_kept", "_marks", "_planned", "_savepoints", "_searches", "statements", "_yields", "changes",
+        "_courteous_until_s", "_kept", "_marks", "_planned", "_savepoints", "_searches", "statements", "changes",
         "counters", "engine", "footprints", "has_passed", "has_views", "is_alone", "lock_wait_timeout_s", "reads_latest",
         "snapshot", "stale", "state", "terms", "undos", "wait", "waiters", "watch",
     )  # fmt: skip
@@ -83,7 +84,7 @@ class Transaction:
         self.stale: StaleReads | None = None
         self.wait: Wait | None = None
         self.waiters: list[Wait] = []
-        self.has_passed = self.has_views = self._yields = False
+        self.has_passed = self.has_views = False
         self.undos = self._kept = 0
         self._searches: list[list[Range]] = []  # each locked range's list; the first `_kept` are of finished statements
         self._marks: list[int] = []  # the number of changes before each running statement
@@ -134,6 +135,8 @@ class Transaction:
 
     @property
     def weight(self) -> int:
+        if self.is_alone:
+            return 0
         return sum([1 + len(each.changes) + each.is_whole * len(self.changes) for each in self.footprints.values()])
 
     @property
@@ -306,22 +309,23 @@ class Transaction:
             raise error("LOCK_WAIT_TIMEOUT")
         self._drop_searches()
         self._drop_claims()
-        while (victim := waits.victim(self, blocked)) is not None:
-            if self.is_alone:  # it starts again anyway, so it gives way without an error
-                self._yields = True
-                self._give_way()
-                break
-            if victim is self or not isinstance(victim, Transaction):
+        wait = waits.begin(self, blocked, timeout_s, self.watch)
+        while wait.is_waiting and not wait.gives_way and (victim := waits.victim(self, wait.blocked)) is not None:
+            victim = self if self.is_alone or not isinstance(victim, Transaction) else victim
+            if victim.is_alone:  # it starts again anyway, so it gives way without an error
+                victim.wait.gives_way = True
+                victim._give_way()
+            elif victim is self:
+                self.stop_waiting()
                 raise error("LOCK_DEADLOCK")
-            assert victim.wait is not None
-            waits.end(victim.wait, "LOCK_DEADLOCK")
-        raise MustWait(waits.begin(self, blocked, timeout_s, self.watch))
+            else:
+                waits.end(victim.wait, "LOCK_DEADLOCK")
+        raise MustWait(wait)
 
     def _give_way(self) -> None:
-        if self._yields and not self.has_written:
-            self._yields = False
+        if self.wait is not None and self.wait.gives_way and self.is_alone and not self.has_written:
             for mine in self.footprints.values():
-                mine.rows, mine.shares, mine.is_whole = {}, set(), False
+                mine.rows, mine.shares, mine.is_whole, mine.wanted = {}, set(), False, None
             self.engine.waits.serve(self)
 
     def _drop_searches(self) -> None:
@@ -342,7 +346,7 @@ class Transaction:
             if blocked is None and shared and keeps:
                 blocked = _locked_row_in(table, [each for each in table.others(self) if each is not mine], wanted)
             if blocked is not None:
-                self.wait_for(blocked if keeps else blocked._replace(key=None))
+                self.wait_for(blocked if keeps else blocked.without_turn())
         if keeps and not mine.is_whole:
             mine.keep(wanted if len(self._searches) < _SEARCHES_MAX else all_rows(), self._searches)
 
@@ -353,7 +357,7 @@ class Transaction:
             if key in mine.rows or shared and key in mine.shares:
                 continue
             if len(table.users) > 1 and (blocked := table.blocks_row(table.others(self), mine, key, shared=shared)) is not None:
-                self.wait_for(blocked if waits_in_turn else blocked._replace(key=None))
+                self.wait_for(blocked if waits_in_turn else blocked.without_turn())
             if mine.is_whole:
                 continue
             if not shared:
@@ -376,7 +380,7 @@ class Transaction:
                 claims[key] = self
                 self._claims += (key,)
             elif holder is not self:
-                self.wait_for(Blocked(table, (holder,)))
+                self.wait_for(Blocked(table, (holder,), lasts=partial(contains, claims, key)))
         if len(self._claims) > 2 * _CLAIMS_OF_ROW_MAX:
             self._drop_claims(len(self._claims) - _CLAIMS_OF_ROW_MAX)
 
@@ -390,8 +394,8 @@ class Transaction:
 
     def lock_table(self, table: Table) -> None:
         mine = self.footprints.get(table) or self._enter(table)
-        if holders := [each.owner for each in table.others(self) if each is not mine]:
-            self.wait_for(Blocked(table, holders))
+        if others := [each for each in table.others(self) if each is not mine and each.has_locks()]:
+            self.wait_for(Blocked(table, [each.owner for each in others], lasts=others[0].has_locks))
         mine.become_whole()
 
     def lock_changes(self, changes: list[Change]) -> None:
@@ -426,7 +430,7 @@ class Transaction:
         if other is not None and len(other.users) > (self in other.users):
             wanted = other.with_values(reference.other_columns, (table.picker(reference.columns)(row),))
             if (blocked := other.blocks_search(self, wanted, shared=True)) is not None:
-                self.wait_for(blocked._replace(key=None))
+                self.wait_for(blocked.without_turn())
 
     def must_be_fresh(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row) -> None:
         checks = self.terms.checks_writes
@@ -495,7 +499,7 @@ class Transaction:
         self.footprints = {}
         self.engine.open.pop(self, None)
         if self.waiters:
-            self.engine.waits.serve(self)
+            self.engine.waits.serve(self, has_ended=True)
 
     def commit(self) -> Ticket:
         if self.state is not OPEN:

@@ -36,16 +36,18 @@ class Waiter(Protocol):
 
 
 class Wait(OneShot):
-    """A wait for a lock. One that `is_courtesy` lets another transaction go first, and ends without an error at its deadline."""
+    """A wait for a lock. One that `is_courtesy` lets another transaction go first, and ends without an error at its deadline.
 
-    __slots__ = ("_waits", "blocked", "deadline_s", "is_courtesy", "is_waiting", "owner", "since_s")
+    One that `gives_way` is part of no deadlock: it is a courtesy, or its owner gives up all locks."""
+
+    __slots__ = ("_waits", "blocked", "deadline_s", "gives_way", "is_courtesy", "is_waiting", "owner", "since_s")
 
     def __init__(self, waits: Waits, owner: Any, blocked: Blocked, timeout_s: float, *, is_courtesy: bool) -> None:
         super().__init__()
         self._waits = waits
         self.owner = owner
         self.blocked = blocked
-        self.is_courtesy = is_courtesy
+        self.is_courtesy = self.gives_way = is_courtesy
         self.is_waiting = True
         self.since_s = time.monotonic()
         self.deadline_s = self.since_s + timeout_s
@@ -54,7 +56,7 @@ class Wait(OneShot):
         self._waits.end(self, "QUERY_INTERRUPTED")
 
     def report(self) -> LockWait:
-        table, holders, key, shared = self.blocked
+        table, holders, key, shared, _ = self.blocked
         key = None if table is None else (table.name,) if key is None else (table.name, key)
         return LockWait(key, shared, self.since_s, frozenset(holders), 0 if table is None else table.shard.number)
 
@@ -90,18 +92,21 @@ class Waits:
             last = path[-1]
             if last is owner:
                 return min(path[:-1], key=lambda each: each.weight)
-            if last not in seen and last.wait is not None and last.wait.is_waiting and not last.wait.is_courtesy:
+            if last not in seen and last.wait is not None and last.wait.is_waiting and not last.wait.gives_way:
                 seen.add(last)
                 paths += [(*path, holder) for holder in last.wait.blocked.holders]
         return None
 
-    def serve(self, holder: Waiter) -> None:
+    def serve(self, holder: Waiter, *, has_ended: bool = False) -> None:
         """Look at the waiters of a transaction that has released something, and wake those that may go on."""
         waiters, holder.waiters = holder.waiters, []
         for wait in waiters:
             if not wait.is_waiting:
                 continue
-            table, _, key, shared = wait.blocked
+            table, _, key, shared, lasts = wait.blocked
+            if not has_ended and lasts():
+                holder.waiters.append(wait)
+                continue
             if key is not None:
                 owner = wait.owner
                 holders = [each.owner for each in table.users.values() if each.owner is not owner and each.holds(key, shared=shared)]
