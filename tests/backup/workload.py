@@ -46,9 +46,7 @@ def content(node: Instance) -> Content:
 
 
 def heads(node: Instance) -> list[tuple[int, bytes]]:
-    return [
-        (shard.writer.sealer.height, shard.writer.sealer.hash) for shard in node.storage.shards if shard.writer.sealer is not None
-    ]
+    return [(shard.file.sealer.height, shard.file.sealer.hash) for shard in node.storage.shards if shard.file.sealer is not None]
 
 
 @dataclass

@@ -166,9 +166,8 @@ class Client:
             self._say(f"{self.record.number}: {what}")
             self.record.effects = effects
             self._statement = None
-        if self.transaction is transaction and self._commit is None and self._awaited is None:
-            transaction.stop_waiting()
-            transaction.pause()
+        if self.transaction is transaction and self._commit is None:
+            transaction.pause(self._awaited is not None)
         return None
 
     def _failed(self, what: str, problem: Exception) -> None:

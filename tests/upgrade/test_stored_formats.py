@@ -1,7 +1,7 @@
 """A directory of each stored format opens whole: it verifies, and gives the answers that its own release gave.
 
 `format-N.json` lists an account, a statement and that answer. Formats 1 and 2 have two shards. Format 3 has three, and was
-killed with a prepared XA transaction. Format 4 was killed at each step of two-phase commit: it has commits that one shard has
+killed with a prepared XA transaction. `3-unfinished` was killed at each step of two-phase commit: it has commits that one shard has
 lost, a decided transaction, one that is not prepared everywhere, and a small and a large one that wait for their clients.
 """
 
@@ -33,7 +33,7 @@ def answer(connection, statement):
         return json.loads(json.dumps(cursor.fetchall(), default=as_json)) if cursor.description else f"OK {count}"
 
 
-@pytest.mark.parametrize("number", [1, 2, 3, 4])
+@pytest.mark.parametrize("number", ["1", "2", "3", "3-unfinished"])
 def test_a_stored_format_opens_whole(tmp_path, monkeypatch, number):
     monkeypatch.setenv("FAUNADB_MASTER_KEY", hashlib.sha256(b"columns of the upgrade check").hexdigest())
     with tarfile.open(HERE / f"format-{number}.tar.xz") as archive:

@@ -1,18 +1,15 @@
-"""Cross-shard transactions, and consistent reads of all shards at a past instant.
+"""An instance's storage as a whole: its shards and catalog, XA names, and consistent reads of all shards at a past instant.
 
-    storage.py                  the open shards and their catalog
-    distributed_transaction.py  a transaction with a branch on each shard
-    two_phase.py                two-phase commit as a pure state machine; committer.py carries it out
-    decision_log/               the decisions of two-phase commit on a standalone server
-    recorded_commits.py         the shorter commit path of small transactions
-    commit_gate.py              the lock between commits and snapshots; commit_notifier.py: waiting for commits
+    storage.py                  the open shards and their catalog, and the order of recovery
+    statement_snapshot.py       one state of all shards for a statement outside a transaction
+    two_phase.py                a cluster's two-phase commit, as a pure state machine
+    commit_notifier.py          waiting for commits; clock_readings.py: the real times of commits dated ahead of the clock
     xid.py, xids.py             the names and the registry of XA transactions
     history.py                  the time up to which all commits are known; retention.py prunes old history
     history_gaps.py             the periods for which a table's history is not exact
-    row_ownership.py            the shard that owns a row after slots have moved
     statistics.py               automatic planner statistics
 
-Statements, locks and snapshots on a single shard belong to the package `shard`.
+Transactions, on one shard or several, belong to `shard.sqlite.transactions`.
 
 Invariants
     - A cross-shard transaction is visible on all of its shards or on none, whatever crashes between any two steps.
@@ -21,12 +18,7 @@ Invariants
     - Only changes that are in the row versions are pruned, and reads of a past time are refused before its data is deleted.
 
 Known limits
-    - All shards are in one process, whose memory holds the commit gate and the locks.
-    - A branch that has changed more than 2,000,000 rows cannot be prepared: error 1197, or 1402 for XA PREPARE.
-    - XA PREPARE at SERIALIZABLE, or of a large transaction, keeps the write locks of its shards until the transaction ends.
+    - All shards are in one process, whose memory holds the locks.
     - CREATE and DROP TEMPORARY TABLE in an XA transaction, and XA PREPARE after writing to a temporary table, are error 1235.
-    - A shard whose sync fails in the second phase keeps the decided transaction, with its rows locked, until the next start
-      (1180). A DDL statement whose sync fails on the first shard is in effect there until then, and missing on the others.
-    - A transaction that was decided before a crash, and then waits for a shard that an XA transaction has locked, enters the
-      chain late, with its old time.
+    - A DDL statement that only the first shard could commit is missing on the others until the next start.
 """

@@ -1,4 +1,4 @@
-"""Two-phase commit of ONE cross-shard transaction, from the coordinator's side, as a pure state machine.
+"""Two-phase commit of ONE cross-shard transaction of a cluster, from the coordinator's side, as a pure state machine.
 
     begin(gtrid, participants, held)   -> (state, actions)
     step(state, event)                 -> (state, actions)

@@ -9,7 +9,8 @@ and names the shard, block, table and row that differ. It repairs nothing. Proof
     sums.py            multiset hashes, which compare two sets of rows
     fold.py            the sums over a range of blocks; folded_changes.py: over their changes
     locate.py          finds the rows that differ when the sums do
-    engine_tables.py, rows.py, row_versions.py, retention.py, across_shards.py: the comparisons
+    commit_log.py      includes the commits that are only in the commit log
+    engine_tables.py, rows.py, row_versions.py, retention.py, across_shards.py, coordinator_file.py: the comparisons
 
 Invariants
   - Nothing in the data directory is changed, and writers never wait.
@@ -21,7 +22,8 @@ Known limits
     checkpoint kept outside the server reveals that.
   - Rows whose changes are pruned are compared only with their row versions: an identical edit of both is not detected.
   - Data that no block seals, such as the statistics of ANALYZE, cannot be compared. definition_script, the records of
-    prepared transactions and the rows of coordinator.db have their own hashes, and decisions must agree with the shards.
+    prepared transactions and the rows of coordinator.db have their own hashes.
+  - The commit log ends at its first damaged frame, as after a power failure, so damage there looks like a truncated chain.
   - Bytes that SQLite does not read (free pages, gaps in pages) may change without a finding.
   - The write-ahead log cannot restart during verification. A read-only directory with a log left by a crash cannot be
     verified.

@@ -61,7 +61,7 @@ class Actor:
     def _run[T](self, statement: Callable[[], T]) -> T:
         self.branch.lock()
         result = statement()
-        self.branch.pause()
+        self.branch.pause(False)
         return result
 
     def _read(self, query: Lookup, *params: int) -> list[Any]:
@@ -100,7 +100,7 @@ class Actor:
 
     def pause(self) -> None:
         """The client thinks about its next statement."""
-        self.branch.pause()
+        self.branch.pause(False)
 
     def commit(self) -> None:
         self.branch.commit().wait()

@@ -57,7 +57,7 @@ def test_a_row_costs_the_same_after_many(
     if others:
         other.writer(0).write("UPDATE t1 SET c1 = 5 WHERE c0 = 1", ())
         other.writer(0).write("INSERT INTO t2 VALUES (?, 0), (2, 0), (3, 0)", (1,))
-        other.pause()
+        other.pause(False)
     branch = shard.begin(TransactionOptions(level or RC, alone=level is None))
     if level is RR:
         list(branch.writer(0).query(scan("SELECT count(*) FROM t2"), (), inline=False))

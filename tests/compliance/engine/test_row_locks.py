@@ -158,7 +158,7 @@ def test_a_value_in_a_unique_key_waits_for_who_has_put_it_there(
     if prepared:
         end = prepare(first, "g1").commit
     else:
-        first.pause()
+        first.pause(False)
     for sql in ("INSERT INTO k VALUES (4, 'x')", "UPDATE k SET b = 'y' WHERE a = 2"):
         other = shard.begin(TransactionOptions(level or RC, alone=level is None))
         waiting = waits(lambda other=other, sql=sql: other.writer(0).write(sql, ()))

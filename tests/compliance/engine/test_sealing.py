@@ -77,7 +77,7 @@ def test_between_statements_others_may_write(database: Database) -> None:
     database.run("INSERT INTO t1 VALUES (1, 'a', 0, NULL), (2, 'b', 0, NULL)")
     first = database.shard.begin(TransactionOptions(RC))
     first.writer(0).write("UPDATE t1 SET c2 = 1 WHERE c0 = 1", ())
-    first.pause()
+    first.pause(False)
     database.run("UPDATE t1 SET c2 = 2 WHERE c0 = 2")
     first.commit().wait()
     assert [change[2] for change in database.told(3)] == [2]
@@ -196,7 +196,7 @@ def test_replaying_the_chain_gives_the_rows(tmp_path: Path, seed: int, monkeypat
                 branch.rollback_to(f"s{dice.randrange(points)}")
                 points = 0
             if dice.random() < 0.3:
-                branch.pause()
+                branch.pause(False)
                 branch.lock()
         if dice.random() < 0.2:
             branch.rollback()

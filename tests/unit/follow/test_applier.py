@@ -18,13 +18,14 @@ from fauna.follow.inbox import Inbox
 from fauna.follow.status import FOLLOWING, STOPPED, ShardStatus, Status, replica
 from fauna.link.address import Address
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.deadlocks import WaitGraph
 from fauna.shard.identity import identify
 from fauna.shard.reading_blocks import DoesNotFit
 from fauna.shard.shard import locked
 from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.shard.sqlite.chain.replay import Applying
-from fauna.shard.sqlite.shard import InstanceParts, SqliteShard
+from fauna.shard.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.transactions.engine import Engine
+from fauna.shard.stamp import Stamp
 from fauna.ticket import OneShot
 from fauna.txn.commit_notifier import CommitNotifier
 from tests.harness.clock import ManualClock
@@ -39,10 +40,11 @@ class Shards:
     def __init__(self, path: Path, count: int = 2) -> None:
         self.directory = DataDirectory(path)
         self.clock = HybridClock()
+        self.engine = Engine(path, self.clock, threads=False)
         self.shards = [self.open(number) for number in range(count)]
 
     def open(self, number: int) -> SqliteShard:
-        shard = SqliteShard(self.directory, number, node=InstanceParts(WaitGraph(), self.clock), threads=False)
+        shard = SqliteShard(self.directory, number, engine=self.engine)
         identify(shard, DATABASE, number)
         return shard
 
@@ -52,7 +54,7 @@ class Shards:
         for number in shards:
             branch = locked(self.shards[number])
             branch.statements.execute_ddl([(sql, ())])
-            branch.commit(at_us).wait()
+            branch.commit(Stamp(at_us)).wait()
 
     def rows(self) -> Rows:
         return [list(shard.autocommit_query("SELECT a FROM t1 ORDER BY a", (), inline=False)) for shard in self.shards]
@@ -65,8 +67,7 @@ class Shards:
         return streams
 
     def close(self) -> None:
-        for shard in self.shards:
-            shard.close()
+        self.engine.close()
         self.directory.close()
 
 

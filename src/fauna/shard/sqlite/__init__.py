@@ -20,11 +20,13 @@
 Invariants
     - One connection commits. A connection is used by one thread at a time.
     - Only SQLite opens the database file itself: closing another descriptor of it would drop SQLite's locks.
-    - A block is written in the transaction that it records. Simulated and rolled-back changes are in no block.
-    - After a failed sync the shard refuses writes until it is reopened.
+    - A file gets a block together with the changes that it records. Rolled-back changes are in no block.
+    - A file may lack the latest commits, which are then in the commit log. Whoever reads it by its path must first call
+      `Shard.sync`, or `execute.engine.apply_commit_log` if the directory is closed.
+    - After a failed sync all shards refuse writes until they are reopened.
 
 Known limits
-    - A long-running reader keeps the log from restarting.
+    - A running query, or a snapshot that is older than a DDL statement, keeps the WAL from restarting.
     - Tables have an integer rowid. For tables with VIRTUAL columns, a transaction keeps the keys of all touched rows in
       memory.
     - Pruned space is reused, not returned to the file system.
