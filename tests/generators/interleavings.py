@@ -119,6 +119,7 @@ class Family:
     key: str = "PRIMARY KEY (id), UNIQUE (u)"
     action: str = "ON DELETE CASCADE ON UPDATE CASCADE"
     has_triggers: bool = False
+    placement: str = ""  # of the parent, in the tested database
 
     @property
     def is_composite(self) -> bool:
@@ -128,10 +129,10 @@ class Family:
     def tables(self) -> tuple[str, ...]:
         return f"p{self.name}", f"c{self.name}", *[f"log{self.name}"] * self.has_triggers
 
-    def schema(self) -> Iterator[str]:
+    def schema(self, *, is_placed: bool) -> Iterator[str]:
         name, rest, first = self.name, "g INT NOT NULL, n INT NOT NULL, v INT, born INT", "k, " * self.is_composite
         reference = f", FOREIGN KEY ({first}u) REFERENCES p{name} ({first}id) {self.action}" * bool(self.action)
-        yield f"CREATE TABLE p{name} (k INT NOT NULL, id {self.type}, u {self.type}, {rest}, {self.key})"
+        yield f"CREATE TABLE p{name} (k INT NOT NULL, id {self.type}, u {self.type}, {rest}, {self.key}) {self.placement * is_placed}"
         yield f"CREATE TABLE c{name} (k INT NOT NULL, id INT PRIMARY KEY, u {self.type}, {rest}, KEY (g){reference})"
         if self.has_triggers:
             yield f"CREATE TABLE log{name} (k INT, id INT PRIMARY KEY, u INT, {rest})"
@@ -175,6 +176,7 @@ FAMILIES = (
     Family("uuid", "UUID", _quoted("00000000-0000-0000-0000-00000000000{}"), action=SET_NULL),
     Family("composite", "VARCHAR(9)", TEXTS[:4], "PRIMARY KEY (k, id), UNIQUE (k, u)"),
     Family("prefix", "VARCHAR(9)", ("'aa1'", "'AA2'", "'bb1'", "'bb2'", "'c'", "'d'"), "PRIMARY KEY (id(2)), UNIQUE (u(2))", ""),
+    Family("moving", "INT", NUMBERS, placement="PARTITION BY KEY (g)"),
     Family("unique", "INT", NUMBERS, "UNIQUE (id), UNIQUE (u)"),
     Family("heap", "INT", NUMBERS, "KEY (g)", ""),
 )
@@ -200,6 +202,7 @@ class Statements:
     def __init__(self, rng: random.Random, family: Family, stamps: Iterator[int]) -> None:
         self.rng, self.family, self.stamps = rng, family, stamps
         self.parent, self.child = family.tables[:2]
+        self.are_single = False
 
     def _value(self, nulls: float = 0) -> str:
         return "NULL" if self.rng.random() < nulls else self.rng.choice(self.family.values)
@@ -210,8 +213,10 @@ class Statements:
     def _k(self) -> int:
         return self.rng.randint(1, 1 + self.family.is_composite)
 
-    def _row(self, table: str) -> str:
-        stamp, u = next(self.stamps), self._value(0.5 if table == self.parent else 0.1)
+    def _row(self, table: str, *, upserts: bool = False) -> str:
+        """Return a new row. An upsert does not lock the keys that it finds free, so in a transaction it has only one."""
+        nulls = 0.1 if table == self.child else 1 if upserts and not self.are_single else 0.5
+        stamp, u = next(self.stamps), self._value(nulls)
         return f"({self._k()}, {self._id(table)}, {u}, {self.rng.randint(1, 3)}, 0, {stamp}, {stamp})"
 
     def _key(self, table: str) -> str:
@@ -223,7 +228,7 @@ class Statements:
         return rng.choice([
             f"g = {g}", f"g = {g} AND n < 2", f"id > {one}", f"id BETWEEN {one} AND {other}", f"id IN ({one}, {other})",
             f"id = {one} AND g = {g}", f"id = {one} OR g = {g}", f"u = {self._value()}", "u IS NULL", f"u <= {self._value()}",
-            f"g >= {g} ORDER BY k, id, born LIMIT {rng.randint(1, 2)}", f"n < 3 ORDER BY id DESC, k DESC, born LIMIT 1",
+            f"g >= {g} ORDER BY k, id, born LIMIT {rng.randint(1, 2)}", "n < 3 ORDER BY id DESC, k DESC, born LIMIT 1",
         ])  # fmt: skip
 
     def _table(self) -> str:
@@ -235,9 +240,10 @@ class Statements:
         if self.family.name == "heap":
             table = self.child
         key, stamp = self._key(table), f"v = {next(self.stamps)}"
+        new = partial(self._row, table, upserts=True)
         return rng.choice([
             *[f"INSERT INTO {table} VALUES {self._row(table)}"] * 3,
-            f"INSERT INTO {table} VALUES {self._row(table)} ON DUPLICATE KEY UPDATE n = n + 1, {stamp}",
+            f"INSERT INTO {table} VALUES {new()} ON DUPLICATE KEY UPDATE n = n + 1, {stamp}",
             f"UPDATE {table} SET n = n + 1, {stamp} WHERE {key}",
             f"UPDATE {table} SET g = {rng.randint(1, 3)}, {stamp} WHERE {key}",
             f"UPDATE {table} SET u = {self._value(0.2)}, {stamp} WHERE {key}",
@@ -252,14 +258,15 @@ class Statements:
         rng, table, parent, child = self.rng, self._table(), self.parent, self.child
         search, v, g = self._search(table), next(self.stamps), rng.randint(1, 3)
         lock, join = rng.choice(["FOR UPDATE", "LOCK IN SHARE MODE"]), f"{parent} p JOIN {child} c ON c.u = p.id AND c.k = p.k"
+        new = partial(self._row, table, upserts=True)
         one, of_parent = rng.choice(NUMBERS), f"{child}.u = {parent}.id AND {child}.k = {parent}.k"
         return rng.choice([
             f"INSERT INTO {table} VALUES {self._row(table)}, {self._row(table)}",
             f"INSERT IGNORE INTO {table} VALUES {self._row(table)}, {self._row(table)}",
             f"INSERT IGNORE INTO {table} VALUES {self._row(table)}",
             f"REPLACE INTO {table} VALUES {self._row(table)}",
-            f"INSERT INTO {table} VALUES {self._row(table)}, {self._row(table)} ON DUPLICATE KEY UPDATE g = VALUES(g), v = {v}",
-            f"INSERT INTO {table} VALUES {self._row(table)} ON DUPLICATE KEY UPDATE u = {self._value()}, v = {v}",
+            f"INSERT INTO {table} VALUES {new()}, {new()} ON DUPLICATE KEY UPDATE g = VALUES(g), v = {v}",
+            f"INSERT INTO {table} VALUES {new()} ON DUPLICATE KEY UPDATE u = {self._value()}, v = {v}",
             f"INSERT INTO {child} SELECT 1, {one}, NULL, {g}, COUNT(*), {v}, {v} FROM {table} WHERE g = {g}",
             f"INSERT INTO {child} SELECT 1, {one}, NULL, {g}, 0, {v}, {v} FROM DUAL "
             f"WHERE NOT EXISTS (SELECT 1 FROM {table} WHERE {self._key(table)})",
@@ -402,8 +409,10 @@ class Schedule:
         statements, clients = Statements(rng, self.family, stamps), []
         for session in sessions[: rng.randint(2, CLIENTS)]:
             level, checks = rng.choice(LEVELS), rng.random() < 0.5
-            steps = statements.transaction(level)
-            if rng.random() < 0.25:
+            statements.are_single = rng.random() < 0.25
+            if not statements.are_single:
+                steps = statements.transaction(level)
+            else:
                 level = "REPEATABLE-READ"
                 steps = [statements.plain_read() if rng.random() < 0.15 else Step(statements.locking()) for _ in range(3)]
             setting = f"SET innodb_snapshot_isolation = {int(checks)}, tx_isolation = '{level}'"
@@ -446,10 +455,11 @@ def check(seed: int, shards: int, schedules: int, oracle: Server | None = None) 
         else:
             stack.enter_context(oracle.database("interleavings"))
             serial = partial(_ask_mariadb, stack.enter_context(oracle.connect(database="interleavings")))
-        for sql in [sql for family in FAMILIES for sql in family.schema()]:
-            assert answer(sessions[0], sql) == serial(sql) == 0, sql
-        for number in range(schedules):
-            schedule = Schedule(FAMILIES[number // 10 % len(FAMILIES)], serial, counts)
+        for family in FAMILIES:
+            for ours, theirs in zip(family.schema(is_placed=shards > 1), family.schema(is_placed=False), strict=True):
+                assert answer(sessions[0], ours) == serial(theirs) == 0, ours
+        for number in range(schedules):  # one family after the other, whose plans stay cached
+            schedule = Schedule(FAMILIES[number * len(FAMILIES) // schedules], serial, counts)
             before = [serial(f"SELECT {ROW} FROM {table}") for table in schedule.family.tables[:2]]
             try:
                 schedule.run(rng, sessions, stamps)

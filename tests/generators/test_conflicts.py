@@ -8,7 +8,7 @@ import pymysql
 import pytest
 
 from tests.extent import extent
-from tests.generators import conflicts
+from tests.generators import conflicts, interleavings
 from tests.harness import faunadb
 
 pytestmark = pytest.mark.configurations("tested")
@@ -126,3 +126,20 @@ def test_a_child_that_is_newer_than_the_snapshot_restricts_without_a_conflict(ma
     mode = {"snapshot_isolation": True}
     with conflicts.clients(mariadb_server, **mode) as theirs, conflicts.clients(tested, **mode) as ours:
         assert conflicts.difference(theirs, ours, steps, **mode) is None
+
+
+@pytest.mark.parametrize("shards", [1, 4])
+def test_interleavings_end_as_their_serial_order_does_on_mariadb(mariadb_server, shards):
+    assert interleavings.check(1, shards, extent(72, 1000), mariadb_server)["waits"]
+
+
+def test_interleavings_of_large_transactions():
+    with interleavings.spilling():
+        assert interleavings.check(2, 1, extent(72, 1000))["waits"]
+
+
+@pytest.mark.long
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize("shards", [1, 4])
+def test_interleavings_with_new_seeds(shards):
+    assert interleavings.check(random.randrange(1 << 32), shards, 20_000)["waits"]

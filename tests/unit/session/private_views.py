@@ -1,10 +1,9 @@
-"""Tables and checks for the tests of private views."""
+"""Tables and checks for the tests of concurrent transactions."""
 
 from __future__ import annotations
 
 import pytest
 
-from fauna import native
 from tests.generators.interleavings import answer
 
 ELSEWHERE = "UPDATE other SET n = n + 1"
@@ -28,10 +27,7 @@ def create(session, rows=1000):
 
 def assert_intact(session):
     assert {row[0] for row in answer(session, "CALL fauna.verify()")} == {"ok"}
-    assert not session.storage.starts.snapshots
+    assert not session.storage.engine.snapshots
 
 
-MARKS = [
-    pytest.mark.skipif(native.compiled() is None, reason="the C extension is not compiled"),
-    pytest.mark.configurations("shards"),
-]
+MARKS = pytest.mark.configurations("shards")

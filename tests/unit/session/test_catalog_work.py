@@ -161,7 +161,7 @@ def test_work_does_not_grow_with_the_tables(tmp_path: Path, shards: int) -> None
     meter = Meter()
     measured = []
     with metered_node(tmp_path / "data", meter, shards=shards) as node:
-        writers = {shard.writer.handle.connection for shard in node.storage.shards}
+        writers = {shard.file.handle.connection for shard in node.storage.shards}
         session = connect(node)
         run_on(session, "CREATE DATABASE many")
         run_on(session, "USE many")

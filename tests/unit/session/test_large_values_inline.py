@@ -109,7 +109,7 @@ def test_no_number_is_left_out(session: Session) -> None:
     run_on(session, f"INSERT INTO a (k, v) VALUES (1, REPEAT('a', {LARGE}))")
     for text in ("REPLACE INTO a (k, v) VALUES (1, 'b')", "INSERT INTO a (k, v) VALUES (2, 'c')"):
         try:
-            session.execute(text, inline=True)
+            session.execute(text, inline=True).durable.wait()
         except MustMove:
             run_on(session, text)
     assert sorted(run_on(session, "SELECT id, k, v FROM a").rows) == [(2, 1, "b"), (3, 2, "c")]

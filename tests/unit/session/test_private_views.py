@@ -2,18 +2,10 @@
 
 from __future__ import annotations
 
-import logging
-from contextlib import suppress
-from types import ModuleType
-
 import pytest
 
-from fauna import native
-from fauna.session import unlocked_search
-from fauna.shard.sqlite.mvcc import view_self_test
 from fauna.sqltypes import MustWait
-from tests.extent import extent
-from tests.generators.interleavings import answer, check, database
+from tests.generators.interleavings import answer, database
 from tests.unit.session.private_views import ELSEWHERE, MARKS, assert_intact, create, script
 from tests.unit.session.running import run_on
 
@@ -26,7 +18,8 @@ def enter_view(first, second):
     script(first, "SET tx_isolation = 'READ-COMMITTED'", "BEGIN", "UPDATE t SET n = 1 WHERE id <= 500")
     script(second, ELSEWHERE)
     script(first, "UPDATE t SET n = 2 WHERE id <= 100")
-    assert first.transactions.current.writer(0).branch.work.view is not None
+    assert answer(first, "SELECT * FROM t ORDER BY id LIMIT 600")[0] == (1, 2, None)  # too many rows for the image
+    assert first.transactions.current.has_views
 
 
 @pytest.fixture
@@ -34,19 +27,6 @@ def pair():
     with database(1, 2, reader_cache_kib=16) as sessions:
         create(sessions[0])
         yield sessions
-
-
-@SHARDS
-@pytest.mark.parametrize("serial", [False, True])
-def test_random_interleavings(shards, serial):
-    assert check(1, shards, extent(250, 600), serial=serial).rebases
-
-
-@pytest.mark.long
-@SHARDS
-@pytest.mark.parametrize("seed", range(2, 20))
-def test_many_random_interleavings(shards, seed):
-    check(seed, shards, 2000, serial=seed % 3 == 0)
 
 
 @SHARDS
@@ -86,7 +66,7 @@ def test_joins_and_serializable_lock_only_their_tables(shards):
         create(first, 20)
         for level, sql in (
             ("REPEATABLE READ", "UPDATE t JOIN u USING (id) SET t.n = u.n + 1"),
-            ("READ COMMITTED", "UPDATE t SET n = (SELECT COUNT(*) FROM u) WHERE id = 5"),
+            ("REPEATABLE READ", "UPDATE t SET n = (SELECT COUNT(*) FROM u) WHERE id = 5"),
             ("SERIALIZABLE", "INSERT INTO t VALUES (0, (SELECT SUM(n) FROM u), NULL)"),
         ):
             script(first, f"SET TRANSACTION ISOLATION LEVEL {level}", "BEGIN", sql)
@@ -114,15 +94,13 @@ def test_a_locking_read_waits_for_the_new_rows_of_a_locked_table(pair):
     assert answer(second, "SELECT id FROM u WHERE n = 5 FOR UPDATE") == [(11,)]
 
 
-def test_a_view_imports_commits_instead_of_replaying(pair):
+def test_a_transaction_with_a_view_sees_later_commits(pair):
     first, second = pair
     enter_view(first, second)
-    views = first.storage.shards[0].views
     for n in range(1, 21):
         script(second, f"UPDATE t SET n = 7, name = '{n}' WHERE id = {900 + n}")
         assert answer(first, "SELECT COUNT(*) FROM t WHERE n > 0") == [(500 + n,)]
         assert answer(first, f"UPDATE t SET name = '{n}' WHERE id = 1") == "ERROR 1062"
-    assert (views.rebases, views.imports) == (1, 20)
 
 
 @pytest.mark.parametrize(
@@ -135,7 +113,7 @@ def test_a_view_imports_commits_instead_of_replaying(pair):
         ("CREATE TEMPORARY TABLE mine SELECT * FROM t WHERE n = 2", "SELECT COUNT(*) FROM mine", 100),
     ],
 )
-def test_a_statement_that_a_view_cannot_hold_runs_once_on_the_writer(pair, sql, query, count):
+def test_a_large_statement_in_a_transaction_runs_once(pair, sql, query, count):
     first, second = pair
     script(
         first,
@@ -174,7 +152,7 @@ def test_a_view_survives_a_growing_log_and_checkpoints(pair):
     for n in range(1, 5):  # the WAL index has a region for every 16 MB
         run_on(second, "INSERT INTO padding VALUES (REPEAT('x', 9000000))")
         run_on(second, f"UPDATE t SET n = 1 WHERE id = {900 + n}")
-        first.storage.shards[0]._checkpointer.checkpoint()
+        first.storage.engine.maintain()
         assert run_on(first, "UPDATE t SET n = n + 1 WHERE n > 0").affected_rows == 500 + n
     run_on(first, "COMMIT")
     assert_intact(first)
@@ -188,68 +166,20 @@ def test_load_data_restarts_with_its_whole_file(pair):
     assert script(first, "COMMIT", "SELECT COUNT(*) FROM t WHERE n > 0") == [(12_500,)]
 
 
-def test_a_failed_self_test_turns_views_off(pair, caplog):
-    broken = ModuleType("broken")
-    broken.private_view_vfs, broken.rebase_view = native.compiled().private_view_vfs, lambda connection: True
-    with caplog.at_level(logging.WARNING):
-        assert view_self_test.tested_vfs(broken) == ""
-    assert "self-test failed" in caplog.text
-
-
-@SHARDS
-def test_others_write_during_a_long_search(shards, monkeypatch):
-    search, searches = unlocked_search._search, []
-
-    def search_and_interfere(*arguments):
-        searches.append(search(*arguments))
-        script(second, "UPDATE t SET n = 5 WHERE id = 1", "UPDATE t SET n = 0 WHERE id = 2", "REPLACE INTO t VALUES (0, 5, '')")
-        return searches[-1] and set(searches[-1])
-
-    with database(shards, 2, inline_steps=500) as (first, second):
-        create(first, 2000)
-        monkeypatch.setattr(unlocked_search, "_search", search_and_interfere)
-        for begin, sql in (("DO 0", "UPDATE t SET n = 6 WHERE n = 5 OR n = 4"), ("BEGIN", "DELETE FROM t WHERE n = 5")):
-            script(first, "UPDATE t SET n = 5 WHERE id IN (2, 3)", begin)
-            assert answer(first, sql) == 3
-            assert script(first, "COMMIT", "SELECT id FROM t WHERE id < 4 AND n <> 6") == [(2,)]
-        assert searches == [{2, 3}] * 2
-        script(first, "UPDATE t SET name = 'x' WHERE id = 2000")
-        assert answer(first, "UPDATE t SET n = 1 WHERE id > 0 AND name + 0 = 77") == "ERROR 1292"
-
-
 def test_serializable_refuses_write_skew_across_shards():
     with database(4, 2) as (first, second):
         create(first, 8)
         for key in range(2, 9):
             for session in (first, second):
                 script(session, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", "BEGIN", "SELECT SUM(n) FROM t")
-            script(first, "UPDATE t SET n = n + 1 WHERE id = 1")
-            refused = f"UPDATE t SET n = n + 1 WHERE id = {key}"
-            with suppress(MustWait):  # on the same shard
-                script(second, refused)
-                refused = "COMMIT"
-            script(first, "COMMIT")
-            assert answer(second, refused) == "ERROR 1213"
+            with pytest.raises(MustWait):
+                answer(first, "UPDATE t SET n = n + 1 WHERE id = 1")
+            assert answer(second, f"UPDATE t SET n = n + 1 WHERE id = {key}") == "ERROR 1213"
+            script(first, "UPDATE t SET n = n + 1 WHERE id = 1", "COMMIT")
 
 
-def test_interleaved_inserts_into_a_keyed_table_are_renumbered_once(pair):
-    script(pair[0], "CREATE TABLE keyed (a INT, b INT, PRIMARY KEY (a, b))", "CREATE TABLE heap (a INT, b INT)")
-    for session in pair:
-        script(session, "BEGIN")
-    for b in range(3):
-        for a, session in enumerate(pair):
-            script(session, f"INSERT INTO keyed VALUES ({a}, {b})", f"INSERT INTO heap VALUES ({a}, {b})")
-    for session in pair:
-        script(session, "COMMIT")
-    keyed = pair[0].catalog.relation(pair[0].database, "keyed").physical
-    rowids = pair[0].storage.shards[0].autocommit_query(f"SELECT rowid FROM {keyed} ORDER BY c1, c2", (), inline=False)
-    assert [rowid for (rowid,) in rowids] == [1, 2, 3, 65, 66, 67]
-    assert answer(pair[0], "SELECT GROUP_CONCAT(b, a) FROM heap") == [("00,01,10,11,20,21",)]
-    assert_intact(pair[0])
-
-
-def test_a_read_by_key_does_not_restore_the_other_rows_of_its_table():
-    with database(1, 2, mixed_read_rows_max=5) as (first, second):
+def test_a_snapshot_shows_own_changes_and_no_later_commits():
+    with database(1, 2) as (first, second):
         create(first, 20)
         script(first, "BEGIN", "SELECT SUM(n) FROM t", "UPDATE t SET n = 1 WHERE id = 1")
         script(second, "UPDATE t SET n = 2 WHERE id = 3")

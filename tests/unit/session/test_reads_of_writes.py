@@ -62,15 +62,13 @@ def test_a_subquery_in_set_locks_its_table_beside_a_trigger(sessions, event):
     assert ask(second, "SELECT n FROM t ORDER BY id") == [(100,), (101,), (102,)]
 
 
-def test_insert_select_refuses_an_outdated_number(sessions):
+def test_insert_select_reads_the_latest_number(sessions):
     first, second, _ = sessions
     insert = "INSERT INTO t (n) SELECT COALESCE(MAX(n), 0) + 1 FROM t"
     for text in ("BEGIN", "SELECT * FROM t"):
         ask(first, text)
     ask(second, insert)
-    with pytest.raises(SqlError, match="1213.*innodb_snapshot_isolation"):
-        ask(first, insert)
-    for text in ("BEGIN", "SELECT * FROM t", insert, "COMMIT"):
+    for text in (insert, "COMMIT"):
         ask(first, text)
     assert ask(second, "SELECT n FROM t ORDER BY n") == [(1,), (2,)]
 

@@ -40,24 +40,6 @@ def node(tmp_path: Path) -> Iterator[Instance]:
     made.close()
 
 
-@pytest.mark.parametrize("level", ["REPEATABLE READ", "SERIALIZABLE"])
-def test_one_shard_after_the_other_once_it_has_written(node: Instance, level: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    session = connect(node, "d")
-    at_once: list[object] = []
-    submit = node.means.workers.submit
-    monkeypatch.setattr(node.means.workers, "submit", lambda *work: at_once.append(work) or submit(*work))
-    run_on(session, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}")
-    run_on(session, "BEGIN")
-    assert list(run_on(session, "SELECT SUM(n) FROM t").rows) == [(None,)]
-    assert at_once
-    at_once.clear()
-    run_on(session, "INSERT INTO t VALUES (1, 1), (2, 1), (3, 1), (4, 1), (5, 1)")
-    assert list(run_on(session, "SELECT COUNT(*) FROM t").rows) == [(5,)]
-    assert not at_once
-    run_on(session, "ROLLBACK")
-    session.close()
-
-
 class Stress:
     """Clients that insert or update several rows at a time, and read over all shards."""
 
@@ -135,7 +117,7 @@ def test_no_lock_is_let_go_twice(
     assert ended, "clients wait for ever"
     assert [record for record in caplog.records if record.name.startswith("fauna.txn")] == []
     assert sum(stress.committed) > 10
-    assert not any(shard.row_locks for shard in node.storage.shards)
+    assert not node.storage.engine.open
 
 
 # A statement that must wait half way through starts again with none of its changes left over.

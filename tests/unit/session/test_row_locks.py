@@ -7,7 +7,7 @@ import pytest
 from fauna.sqltypes import MustWait
 from tests.unit.session.security.stories import Story
 
-# Rows that another transaction adds behind a write or a locking read, where InnoDB's gap lock would have made it wait.
+# A row that another transaction adds behind a write or a locking read waits, as for InnoDB's gap lock.
 TABLES = """
 CREATE TABLE parent (id INT PRIMARY KEY) SELECT seq AS id FROM seq_1_to_3
 CREATE TABLE p LIKE parent
@@ -15,7 +15,7 @@ CREATE TABLE t (id INT PRIMARY KEY, g INT, n INT, u INT UNIQUE, FOREIGN KEY (g) 
 CREATE TABLE child (id INT PRIMARY KEY, t INT, FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE)
 CREATE VIEW v AS SELECT * FROM t WHERE g = 1
 INSERT INTO p SELECT * FROM parent
-bob: SET innodb_lock_wait_timeout = 1
+bob: SET innodb_lock_wait_timeout = 0
 """
 SEARCHES = [
     "UPDATE t SET n = 1 WHERE g = 1",
@@ -48,7 +48,7 @@ def story(tmp_path_factory, request):
 
 
 @pytest.mark.parametrize("search", SEARCHES)
-def test_only_a_row_that_matches_is_a_conflict(story, search):
+def test_only_a_row_that_matches_waits(story, search):
     story.tell(f"""
         ann: ROLLBACK
         DELETE FROM t
@@ -57,8 +57,9 @@ def test_only_a_row_that_matches_is_a_conflict(story, search):
         ann: {search}
         bob: INSERT INTO t (id, g) VALUES (2, 2)
         ann: DELETE FROM t WHERE g = 2
+        bob: INSERT INTO t (id, g) VALUES (3, 1) => 1205
+        ann: ROLLBACK
         bob: INSERT INTO t (id, g) VALUES (3, 1)
-        ann: DELETE FROM t WHERE g = 1 => 1213
         SELECT id FROM t ORDER BY id => [(1,), (2,), (3,)]
     """)
 

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import random
+from contextlib import nullcontext
 
 import pytest
 
-from fauna import native
 from fauna.sqltypes import MustMove, MustWait
-from tests.generators.interleavings import SPILLING, answer, database, run
+from tests.generators.interleavings import answer, database, spilling
 from tests.unit.session.private_views import ELSEWHERE, assert_intact, create, script
 from tests.unit.session.running import run_on
-
-pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C extension is not compiled")
 
 SCHEMA = (
     "CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, u VARCHAR(9) UNIQUE, d DOUBLE, body TEXT, FULLTEXT (body))",
@@ -43,14 +41,10 @@ CONTENTS = (
 )  # fmt: skip
 
 
-def work_of(session):
-    return session.transactions.current.work
-
-
 def story(seed, *, is_disturbed):
     """Run random transactions, optionally with another client's commit after most statements. Also count the spills."""
     dice, told, spills = random.Random(seed), [], 0
-    with database(1, 2, **SPILLING) as (first, second):
+    with spilling() if is_disturbed else nullcontext(), database(1, 2) as (first, second):
         script(first, *SCHEMA, f"SET tx_isolation = '{dice.choice(['READ-COMMITTED', 'REPEATABLE-READ'])}'")
         for number in range(6):
             is_xa = number % 3 == 2
@@ -60,7 +54,7 @@ def story(seed, *, is_disturbed):
                 told.append((sql, answer(first, sql)))
                 if dice.random() < 0.7 and is_disturbed:
                     script(second, ELSEWHERE)
-                    spills += first.transactions.current is not None and work_of(first).spilled is not None
+                    spills += first.transactions.current is not None and first.transactions.current.changes.is_large
             for sql in ("XA END 'x'", "XA PREPARE 'x'", "XA COMMIT 'x'") if is_xa else ("COMMIT" if number else "ROLLBACK",):
                 run_on(first, sql)
             told += [answer(second, sql) for sql in CONTENTS]
@@ -77,10 +71,6 @@ def test_spilling_changes_no_answer(seed):
         assert ours == theirs
 
 
-def test_random_interleavings():
-    assert run(1, 1, 1500, serial=False, **SPILLING).increments
-
-
 @pytest.fixture
 def pair():
     with database(1, 2) as sessions:
@@ -94,7 +84,7 @@ def test_a_large_transaction_locks_only_its_tables(pair):
     assert script(second, ELSEWHERE, "SELECT SUM(n) FROM t") == [(0,)]
     with pytest.raises(MustWait) as waiting:
         answer(second, "UPDATE t SET n = n + 1 WHERE id = 7")
-    with pytest.raises(MustMove):  # the replay must not run on the event loop
+    with pytest.raises(MustMove):  # too long for the event loop
         first.execute("SELECT SUM(n) FROM t", inline=True)
     assert script(first, "SELECT SUM(n) FROM t") == [(12_000,)]
     script(first, "COMMIT")
@@ -141,7 +131,7 @@ def test_a_parent_of_spilled_rows_cannot_be_deleted(pair):
     assert answer(second, "DELETE FROM t WHERE id = 11999") == "ERROR 1451"
 
 
-def test_many_locks_in_a_private_view_become_table_locks(pair):
+def test_a_transaction_grows_large_over_several_statements(pair):
     first, second = pair
     script(first, "ROLLBACK", "BEGIN", "UPDATE t SET n = 1 WHERE id <= 500")
     for low in (0, 4000):
@@ -149,7 +139,6 @@ def test_many_locks_in_a_private_view_become_table_locks(pair):
         script(first, f"UPDATE t SET name = id WHERE id > {low} AND id <= {low + 4000}")
     script(first, "UPDATE t SET n = 2 WHERE id = 12000")
     script(second, ELSEWHERE)
-    assert work_of(first).spilled is not None
     script(first, "COMMIT")
     assert script(second, "SELECT SUM(n), COUNT(name) FROM t") == [(502, 8000)]
     assert_intact(first)
@@ -158,14 +147,13 @@ def test_many_locks_in_a_private_view_become_table_locks(pair):
 @pytest.mark.parametrize(
     "sql", ["INSERT INTO derived (n) VALUES (1)", "INSERT INTO mine VALUES (1)", "CREATE OR REPLACE TEMPORARY TABLE mine (n INT)"]
 )
-def test_changes_that_no_block_can_replay_keep_the_write_lock(pair, sql):
+def test_no_kind_of_change_makes_other_writers_wait(pair, sql):
     first, second = pair
     script(first, "COMMIT", "CREATE TABLE derived (n INT, twice INT AS (2 * n))", "CREATE TEMPORARY TABLE mine (n INT)")
     script(first, "BEGIN", "UPDATE t SET n = 2")
     script(second, ELSEWHERE)
     script(first, sql)
-    with pytest.raises(MustWait):
-        answer(second, ELSEWHERE)
+    script(second, ELSEWHERE)
     script(first, "COMMIT")
     assert script(second, ELSEWHERE, "SELECT SUM(n) FROM t") == [(24_000,)]
     assert_intact(first)

@@ -108,9 +108,9 @@ def test_an_equality_without_a_histogram_is_prepared_once(tmp_path: Path) -> Non
         db.execute("CREATE TABLE t (id INT PRIMARY KEY, a INT, b VARCHAR(9), c DATE, KEY (a, b))")
         db.execute("INSERT INTO t VALUES (1, 1, 'x', '2020-01-01')")
         with db.transaction() as tx:
-            tx.execute("UPDATE t SET a = 2")  # the queries now run on the write connection
+            tx.execute("UPDATE t SET a = 2")
             prepared: list[int] = []
-            connection = db._link._session.storage.shards[0].writer.handle.connection
+            connection = db._link._session.storage.shards[0].image.connection
             connection.authorizer = lambda action, *names: prepared.append(action) or apsw.SQLITE_OK
             for number in range(4):
                 prepared.clear()

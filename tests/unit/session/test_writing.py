@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Callable
 from contextlib import closing
 
@@ -78,7 +79,7 @@ def test_many_rows_are_replanned_after_ddl_of_another_session(open_session: Call
     text = "INSERT INTO t (id) VALUES ({}), ({})"
     a.execute(text.format(1, 2), inline=False)
     run_on(b, "ALTER TABLE t ADD w INT NOT NULL DEFAULT 9")
-    a.execute(text.format(3, 4), inline=False)
+    a.execute(text.format(3, 4), inline=False).durable.wait()
     assert rows(a, "SELECT w FROM t WHERE id > 2") == [(9,), (9,)]
 
 
@@ -109,15 +110,22 @@ def test_a_warning_of_an_update_is_said_once_a_row(session: Session) -> None:
 
 
 @pytest.mark.parametrize("text", ["SELECT a FROM t WHERE id = 1 FOR UPDATE NOWAIT", "UPDATE t SET a = 2 WHERE id = 1"])
-def test_who_waits_for_no_row_waits_while_the_log_is_started_over(session: Session, text: str) -> None:
+def test_who_waits_for_no_row_waits_for_a_busy_image(session: Session, text: str) -> None:
     run_on(session, "CREATE TABLE t (id INT PRIMARY KEY, a INT)")
     run_on(session, "INSERT INTO t VALUES (1, 1)")
     run_on(session, "SET innodb_lock_wait_timeout = 0")
-    queue = session.instance.storage.shards[0].queue
-    assert queue.try_acquire()
-    threading.Timer(0.3, queue.release).start()
+    is_held, is_released = threading.Event(), threading.Event()
+
+    def hold() -> None:
+        with session.storage.engine.latch:
+            is_held.set()
+            time.sleep(0.1)
+            is_released.set()
+
+    threading.Thread(target=hold).start()
+    is_held.wait()
     run_on(session, text)
-    assert not queue.held
+    assert is_released.is_set()
 
 
 @pytest.mark.parametrize("shards", [1, 4])

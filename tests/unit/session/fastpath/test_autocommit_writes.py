@@ -1,4 +1,4 @@
-"""Autocommit writes without a transaction object: the results of the general path, and its waits."""
+"""Autocommit writes: the results of explicit transactions, and their waits."""
 
 from __future__ import annotations
 
@@ -66,6 +66,8 @@ def outcome(session, sql):
         found = repr(problem)
     else:
         found = (list(result.rows or ()), result.affected_rows, result.insert_id, result.info, result.warnings)
+        if result.durable is not None:
+            result.durable.wait()
     return sql, found, answer(session, "SHOW WARNINGS"), answer(session, "SELECT LAST_INSERT_ID()")
 
 
@@ -102,20 +104,14 @@ def pair():
         yield sessions
 
 
-def opens_transaction(session, sql):
-    before = session.transactions.opened.number
-    assert not isinstance(answer(session, sql), str)
-    return session.transactions.opened.number != before
-
-
-def test_ordinary_writes_open_no_transaction_and_save_their_counter(pair):
+def test_ordinary_writes_save_their_counter(pair):
     first, second = pair
     answer(second, "BEGIN")
     answer(second, "SELECT * FROM p WHERE id = 1 LOCK IN SHARE MODE")
     answer(first, "INSERT INTO links (p) VALUES (1)")
     inserts = ("INSERT INTO c (p) VALUES (1)", "INSERT IGNORE INTO c (p) VALUES (2)", "INSERT INTO links (p) VALUES (1), (2)")
     for sql in (*inserts, "UPDATE c SET d = 1", "DELETE FROM c"):
-        assert not opens_transaction(first, sql)
+        assert not isinstance(answer(first, sql), str)
     number = first.catalog.relation(first.database, "c").id
     saved = first.storage.shards[0].autocommit_query(
         "SELECT next FROM auto_increment WHERE table_id = ?", (number,), inline=False

@@ -119,12 +119,12 @@ def test_a_commit_that_ends_just_now_is_not_overlooked(session: Session, node: I
         """A fake lock that is held at the first check and free afterwards."""
 
         def locked(self) -> bool:
-            monkeypatch.setattr(shard.writer, "showing", held)
+            monkeypatch.setattr(shard.file, "showing", held)
             ask(session, "CREATE TABLE later (id INT PRIMARY KEY)")
             return False
 
-    held = shard.writer.showing
-    monkeypatch.setattr(shard.writer, "showing", Showing())
+    held = shard.file.showing
+    monkeypatch.setattr(shard.file, "showing", Showing())
     assert not shard.past.is_known(node.past.now_us() + 60_000_000)
 
 

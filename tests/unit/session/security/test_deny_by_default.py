@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import importlib
 import pkgutil
-from dataclasses import dataclass, fields, is_dataclass
+from dataclasses import fields, is_dataclass
 
 import pytest
 
@@ -82,7 +82,6 @@ def test_every_node_that_names_a_table_is_checked(story: Story) -> None:
 
 
 def test_what_is_undeclared_is_refused(story: Story, monkeypatch: pytest.MonkeyPatch) -> None:
-    @dataclass(frozen=True)
     class NewStatement(ast.Statement):
         pass
 

@@ -37,7 +37,9 @@ def test_each_shard_has_them(session, keys):
     ask(session, "ALTER TABLE t " + ", ".join(f"ADD INDEX ({key})" for key in keys))
     assert indexes(session) == [len(keys)] * SHARDS
     assert ask(session, "SELECT id FROM t WHERE name = UPPER(MD5(777))") == [(777,)]
-    assert [shard.integrity_errors() for shard in session.storage.shards] == [[]] * SHARDS
+    assert [list(shard.autocommit_query("PRAGMA integrity_check", (), inline=False)) for shard in session.storage.shards] == [
+        [("ok",)]
+    ] * SHARDS
 
 
 def test_one_that_is_stopped_is_on_none(session):
@@ -50,7 +52,7 @@ def test_one_that_is_stopped_is_on_none(session):
 
 
 def test_a_shard_without_room_leaves_it_on_none(session):
-    full = session.storage.shards[2].writer.handle.connection
+    full = session.storage.shards[2].file.handle.connection
     full.execute(f"PRAGMA max_page_count = {full.execute('PRAGMA page_count').get + 2}").fetchall()
     with pytest.raises(SqlError) as refused:
         ask(session, "ALTER TABLE t ADD INDEX (name), ADD INDEX (name, id), ADD INDEX (id, name)")

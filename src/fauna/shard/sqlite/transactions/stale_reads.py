@@ -92,10 +92,13 @@ class StaleReads:
     def has_read(self, tables: Collection[str]) -> bool:
         return any(name in tables for statement, _ in list(self.reads) for name in statement.tables)
 
-    def refuses(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row) -> bool:
-        """Return whether a write of this row, which the transaction has locked but not changed before, is error 1213."""
+    def refuses(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row, *, checks: bool) -> bool:
+        """Return whether a write of this row, which the transaction has locked but not changed before, is error 1213.
+
+        Without `checks`, only a row that has moved to another shard since the snapshot is."""
         reads, engine = self.reads, table.shard.engine
-        if (table.name, key) in self.refreshed or (table.name, None) in self.refreshed:
+        checks = checks and (table.name, key) not in self.refreshed and (table.name, None) not in self.refreshed
+        if not checks and len(engine.shards) == 1:
             return False
         if self._indexed < len(reads):
             for at in range(self._indexed, len(reads)):
@@ -109,14 +112,14 @@ class StaleReads:
         if versions.position < table.last_commit:
             versions.catch_up(table, engine.position)
         if versions.unknown:
-            return not versions.unknown.isdisjoint(self._by_table)
+            return checks and not versions.unknown.isdisjoint(self._by_table)
         row = latest() if callable(latest) else latest
         _, seen, home = versions.first.get(identity(table, key, row), (0, None, table)) if row is not None else (0, None, table)
         if seen is None or row is None:
             return False
         if home is not table:  # its later reads would find the row on both shards
             return True
-        return any(_is_stale(reads[at], table, seen, row) for at in self._by_table.get(name, ()))
+        return checks and any(_is_stale(reads[at], table, seen, row) for at in self._by_table.get(name, ()))
 
 
 def _is_stale(read: Read, table: Table, seen: Row, latest: Row) -> bool:

@@ -351,7 +351,12 @@ class Statements:
         return self._locked(inline, work)
 
     def check_vacated(self, lookup: Planned, params: Params) -> None:
-        pass
+        transaction, snapshot = self.branch, self.branch.snapshot
+        if snapshot is not None and self._shard.table(lookup.tables[0]).last_commit > snapshot.position:
+            with closing(self._reads.query(lookup, params, transaction, snapshot, transaction.watch, False)) as rows:
+                is_seen = bool(rows.fetch(1))
+            if is_seen:  # its later reads would find the key on both shards
+                transaction.fail(error("SNAPSHOT_CONFLICT"))
 
     # -- writes
 

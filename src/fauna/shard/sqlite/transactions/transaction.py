@@ -434,7 +434,7 @@ class Transaction:
 
     def must_be_fresh(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row) -> None:
         checks = self.terms.checks_writes
-        if self.stale is not None and checks is not None and checks() and self.stale.refuses(table, key, latest):
+        if self.stale is not None and self.stale.refuses(table, key, latest, checks=checks is not None and checks()):
             raise error("SNAPSHOT_CONFLICT")
 
     def lock_matched(self, table: Table, rowid: int) -> None:

@@ -1,8 +1,7 @@
-"""Deferred writes: a row with unique and foreign keys joins the write set without a replay, and its keys still hold."""
+"""Writes of single rows in a transaction: unique and foreign keys hold for own changes, and are locked for others."""
 
 from __future__ import annotations
 
-import apsw
 import pytest
 
 from fauna.sqltypes import MustWait
@@ -35,18 +34,13 @@ def pair(request):
         assert_intact(sessions[0])
 
 
-def is_in_engine(session):
-    work = session.transactions.current.writer(0).branch.work
-    return work.offered or work.view is not None
-
-
-def test_a_parent_and_its_children_are_written_only_at_commit(pair):
+def test_a_parent_and_its_children_are_written_beside_other_commits(pair):
     first, second = pair
     script(first, "BEGIN", "UPDATE shop SET n = 1 WHERE id = 1", "INSERT INTO sale VALUES (1, 'a', 0)")
     for number in range(2, 12):
         for sql in (f"INSERT INTO log VALUES ({number})", f"INSERT INTO line (code, shop, tag) VALUES ('a', 1, {number})"):
             script(second, ELSEWHERE)
-            assert script(first, sql) == 1 and not is_in_engine(first)
+            assert script(first, sql) == 1
         assert script(first, "SELECT LAST_INSERT_ID()") == [(number,)]
     script(first, "COMMIT")
     assert script(second, "SELECT GROUP_CONCAT(n) FROM log") == [("2,3,4,5,6,7,8,9,10,11",)]
@@ -78,7 +72,7 @@ def test_a_parent_and_its_children_are_written_only_at_commit(pair):
         (("SAVEPOINT s", "INSERT INTO sale VALUES (1, 'a', 0)", "ROLLBACK TO s"), "sale VALUES (1, 'a', 0)", 1),
     ],
 )
-def test_keys_are_checked_against_the_write_set(pair, before, insert, expected):
+def test_keys_are_checked_against_own_changes(pair, before, insert, expected):
     first, second = pair
     script(first, "BEGIN", *before)
     script(second, ELSEWHERE)
@@ -105,12 +99,13 @@ def test_keys_and_parents_are_locked(pair, held, waiting, expected):
     assert answer(second, waiting) == expected
 
 
-def test_a_key_that_was_deleted_since_the_snapshot_is_a_conflict(pair):
+def test_a_key_that_was_deleted_since_the_snapshot_is_free(pair):
     first, second = pair
     script(first, "BEGIN", "SELECT * FROM sale")
     script(second, "DELETE FROM sale WHERE code = 'spare'")
-    assert script(first, "INSERT INTO sale VALUES (1, 'a', 0)") == 1 and not is_in_engine(first)
-    assert answer(first, "INSERT INTO sale VALUES (1, 'spare', 0)") == "ERROR 1213"
+    assert script(first, "INSERT INTO sale VALUES (1, 'a', 0)") == 1
+    assert answer(first, "INSERT INTO sale VALUES (1, 'spare', 5)") == 1
+    assert answer(first, "SELECT n FROM sale WHERE code = 'spare'") == [(5,)]
 
 
 def test_a_refused_row_warns_once_and_uses_one_id(pair):
@@ -127,30 +122,29 @@ def test_a_new_unique_key_is_checked(pair):
     assert answer(first, "INSERT INTO log VALUES (1)") == "ERROR 1062"
 
 
-def test_returning_repeats_the_values_of_a_deferred_row(pair):
+def test_returning_repeats_the_values_of_a_row(pair):
     first, _ = pair
     assert script(first, "BEGIN", "INSERT INTO line (tag) VALUES ('a') RETURNING shop, id") == [(None, 2)]
-    assert not is_in_engine(first)
 
 
 @pytest.mark.parametrize(
-    ("sql", "expected", "is_deferred", "after"),
+    ("sql", "expected", "after"),
     [
-        ("UPDATE post SET shop = 1, slug = 'a', n = 5, id = 1 WHERE id = 1", 1, True, [(1, "a", 5)]),
-        ("UPDATE post SET shop = 1, slug = 'a', n = 0 WHERE id = 1", 0, True, [(1, "a", 0)]),
-        ("UPDATE post SET shop = 1, slug = 'A', n = 5 WHERE id = 1", 1, False, [(1, "A", 5)]),
-        ("UPDATE post SET shop = NULL, n = 0 WHERE slug = 'a'", 1, False, [(None, "a", 0)]),
-        ("UPDATE post SET n = 2, shop = n WHERE id = 1", 1, False, [(2, "a", 2)]),
-        ("UPDATE post SET shop = 9, n = 5 WHERE id = 1", "ERROR 1452", False, [(1, "a", 0)]),
-        ("UPDATE post SET slug = 'b', n = 5 WHERE id = 1", "ERROR 1062", False, [(1, "a", 0)]),
-        ("UPDATE post SET doc = '{' WHERE id = 1", "ERROR 4025", False, [(1, "a", 0)]),
-        ("UPDATE post SET HIGH = -1, n = 5 WHERE id = 1", "ERROR 4025", False, [(1, "a", 0)]),
-        ("DELETE FROM post WHERE slug = 'A'", 1, True, []),
-        ("DELETE FROM post WHERE id = 1 AND n = 1", 0, False, [(1, "a", 0)]),
-        ("DELETE FROM sale WHERE shop = 1 AND code = 'old'", "ERROR 1451", False, [(1, "a", 0)]),
+        ("UPDATE post SET shop = 1, slug = 'a', n = 5, id = 1 WHERE id = 1", 1, [(1, "a", 5)]),
+        ("UPDATE post SET shop = 1, slug = 'a', n = 0 WHERE id = 1", 0, [(1, "a", 0)]),
+        ("UPDATE post SET shop = 1, slug = 'A', n = 5 WHERE id = 1", 1, [(1, "A", 5)]),
+        ("UPDATE post SET shop = NULL, n = 0 WHERE slug = 'a'", 1, [(None, "a", 0)]),
+        ("UPDATE post SET n = 2, shop = n WHERE id = 1", 1, [(2, "a", 2)]),
+        ("UPDATE post SET shop = 9, n = 5 WHERE id = 1", "ERROR 1452", [(1, "a", 0)]),
+        ("UPDATE post SET slug = 'b', n = 5 WHERE id = 1", "ERROR 1062", [(1, "a", 0)]),
+        ("UPDATE post SET doc = '{' WHERE id = 1", "ERROR 4025", [(1, "a", 0)]),
+        ("UPDATE post SET HIGH = -1, n = 5 WHERE id = 1", "ERROR 4025", [(1, "a", 0)]),
+        ("DELETE FROM post WHERE slug = 'A'", 1, []),
+        ("DELETE FROM post WHERE id = 1 AND n = 1", 0, [(1, "a", 0)]),
+        ("DELETE FROM sale WHERE shop = 1 AND code = 'old'", "ERROR 1451", [(1, "a", 0)]),
     ],
 )
-def test_a_change_of_one_row_is_deferred_unless_a_key_or_check_applies(pair, sql, expected, is_deferred, after):
+def test_a_change_of_one_row_obeys_keys_and_checks(pair, sql, expected, after):
     first, second = pair
     script(
         first,
@@ -159,15 +153,14 @@ def test_a_change_of_one_row_is_deferred_unless_a_key_or_check_applies(pair, sql
         "INSERT INTO post VALUES (1, 1, 'a', 0, '{}', 0, 0), (2, 1, 'b', 0, '{}', 0, 0)",
         "BEGIN",
     )
-    assert answer(first, sql) == expected and is_in_engine(first) != is_deferred
+    assert answer(first, sql) == expected
     script(first, "COMMIT")
     assert script(second, "SELECT shop, slug, n FROM post WHERE id = 1") == after
 
 
-def test_a_deferred_delete_keeps_its_unique_values_until_commit(pair):
+def test_a_delete_keeps_its_unique_values_until_commit(pair):
     first, second = pair
     script(first, "BEGIN", "DELETE FROM line WHERE tag = 'old'")
-    assert not is_in_engine(first)
     script(second, "BEGIN")
     with pytest.raises(MustWait):
         answer(second, "INSERT INTO line (tag) VALUES ('old')")
@@ -175,34 +168,20 @@ def test_a_deferred_delete_keeps_its_unique_values_until_commit(pair):
     assert answer(second, "INSERT INTO line (tag) VALUES ('old')") == 1
 
 
-def test_large_deferred_rows_are_not_committed_on_the_event_loop(pair):
+def test_large_rows_are_not_committed_on_the_event_loop(pair):
     first, _ = pair
     script(first, "CREATE TABLE page (body MEDIUMTEXT) SINGLE", "BEGIN")
     for _ in range(12):
         answer(first, f"INSERT INTO page VALUES ('{'x' * 100_000}')", inline=False)
-    assert not is_in_engine(first) and first.transactions.current.is_large == (first.storage.shards[0].views is not None)
+    assert first.transactions.current.is_large
 
 
-def test_a_refused_change_of_a_key_locks_what_the_general_path_locks(pair):
+def test_a_refused_change_of_a_key_keeps_its_row_locked(pair):
     first, second = pair
     script(first, "BEGIN")
     assert answer(first, "UPDATE sale SET code = 'a', n = 1 WHERE shop = 1 AND code = 'old'") == "ERROR 1451"
-    assert answer(second, "INSERT INTO sale VALUES (1, 'old', 0)") == "ERROR 1062"
-
-
-def test_a_row_is_found_and_read_by_one_query(pair):
-    first, _ = pair
-    shard, queries = first.storage.shards[0], []
-    shard.writer.handle.connection.trace_v2(apsw.SQLITE_TRACE_STMT, lambda event: queries.append(event["sql"]))
-    script(first, "BEGIN")
-    for sql, expected in [
-        ("SELECT n + 1, code FROM sale WHERE shop = 1 AND code = 'OLD' ORDER BY 2 LIMIT 21 FOR UPDATE", [(1, "old")]),
-        ("UPDATE sale SET n = n + 1 WHERE shop = 1 AND code = 'old'", 1),
-        ("DELETE FROM line WHERE tag = 'old'", 1),
-    ]:
-        queries.clear()
-        assert script(first, sql) == expected and not is_in_engine(first)
-        assert sum(each.startswith("SELECT") for each in queries) == 1
+    with pytest.raises(MustWait):
+        answer(second, "DELETE FROM sale WHERE shop = 1 AND code = 'old'")
 
 
 @pytest.mark.parametrize("is_own", [True, False])
