@@ -283,9 +283,18 @@ class Mover:
         self._stopping.wait(max(self._storage.moves_rest_until_s - time.monotonic(), 0.0))
         transaction = self._storage.engine.begin(TransactionOptions(READ_COMMITTED, lock_wait_timeout_s=LOCK_WAIT_S))
         try:
-            begun = time.monotonic()
-            rows = self._move(transaction, _Move(source, target, frozenset(slots)), candidates)
-            return rows, time.monotonic() - begun
+            while True:
+                begun = time.monotonic()
+                try:
+                    rows = self._move(transaction, _Move(source, target, frozenset(slots)), candidates)
+                    return rows, time.monotonic() - begun
+                except MustWait as waiting:
+                    if transaction.wait is None or transaction.wait.blocked.table is not None or self._stopping.is_set():
+                        raise
+                    # DDL has the shards. The batch keeps its lock on the catalog, or a series of DDL would never let it finish.
+                    transaction.undo(0)
+                    transaction.pause(True)
+                    waiting.ticket.wait()
         except MustWait as waiting:
             with suppress(FaunaError):  # a timeout or a deadlock
                 waiting.ticket.wait()
@@ -298,9 +307,6 @@ class Mover:
             raise _Redefined from None
         finally:
             transaction.rollback()
-
-
-
 
     def _move(self, transaction: Transaction, moving: _Move, candidates: Candidates) -> int:
         storage, first = self._storage, transaction.writer(SINGLE_SHARD)

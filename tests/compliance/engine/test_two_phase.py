@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import random
 import shutil
@@ -9,6 +10,7 @@ import subprocess
 import sys
 import threading
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -22,6 +24,7 @@ from tests.compliance.engine.actors import (
     define,
     latest,
     make_tables,
+    refused,
     waits,
 )
 from tests.compliance.engine.conftest import OpenShard
@@ -81,6 +84,17 @@ def test_rollback(shard: SqliteShard) -> None:
     held.rollback()
     assert latest(shard) == BEFORE
     assert records(shard) == []
+    assert_idle(shard)
+
+
+@pytest.mark.parametrize("end", ["commit", "rollback"])
+def test_it_stays_prepared_if_the_disk_is_full(shard: SqliteShard, end: str) -> None:
+    held = prepared(shard)
+    with patch("os.pwrite", side_effect=OSError(errno.ENOSPC, "No space left on device")):
+        assert refused(held.commit) == refused(held.rollback) == 1021
+    assert held.is_held and latest(shard) == BEFORE
+    held.commit().wait() if end == "commit" else held.rollback()
+    assert latest(shard) == (AFTER if end == "commit" else BEFORE)
     assert_idle(shard)
 
 

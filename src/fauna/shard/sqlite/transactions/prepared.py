@@ -18,10 +18,10 @@ from fauna.chain.encoding import Malformed, decode_change
 from fauna.errors import StartError
 from fauna.native.library import encode_row_changes
 from fauna.shard.shard import READ_COMMITTED, TransactionOptions, waited
-from fauna.shard.sqlite.prepared_records import DELETE, INSERT, SELECT, WITHOUT_PARTS, name_of_part
+from fauna.shard.sqlite.prepared_records import DELETE, INSERT, SELECT, TABLE, WITHOUT_PARTS, name_of_part
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.shard.sqlite.transactions.states import OPEN
-from fauna.shard.sqlite.transactions.transaction import Transaction
+from fauna.shard.sqlite.transactions.transaction import State, Transaction
 from fauna.sqltypes import Ticket
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ class Prepared:
     @property
     def is_held(self) -> bool:
         """Return whether it is still prepared, as it is after a commit that could not be logged."""
-        return bool(self._transaction.footprints) and not self._transaction.is_committing
+        return self._transaction.state is State.ENDING
 
     def commit(self) -> Ticket:
         transaction = self._transaction
@@ -53,7 +53,15 @@ class Prepared:
             waited(lambda: transaction.writer(0).write_many(DELETE, self._names))
         finally:
             transaction.leave()
-        return transaction.engine.commit(transaction, self._gtrid, self._shards, failed=lambda: transaction.undo(mark))
+        return transaction.engine.commit(transaction, self._gtrid, self._shards, failed=lambda: self._keep(mark))
+
+    def _keep(self, mark: int) -> None:
+        """Stay prepared after a failed commit. The record is unlocked, since a rollback deletes it in another transaction."""
+        transaction = self._transaction
+        transaction.undo(mark)
+        with transaction.engine.mutex:
+            records = transaction.engine.shards[0].table(TABLE)
+            del transaction.footprints[records], records.users[transaction]
 
     def rollback(self) -> None:
         engine = self._transaction.engine
