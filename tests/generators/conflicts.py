@@ -60,11 +60,11 @@ def _read(rng: random.Random) -> str:
     return f"SELECT id, n FROM {table}{where} ORDER BY id{rng.choice(['', '', ' FOR UPDATE', ' LOCK IN SHARE MODE'])}"
 
 
-def scenario(rng: random.Random, *, snapshot_isolation: bool) -> list[Step]:
+def scenario(rng: random.Random) -> list[Step]:
     steps: list[Step] = []
     for _ in range(rng.randint(3, 9)):
         kind = rng.random()
-        if kind < 0.05 and not snapshot_isolation:  # with ON it reads the snapshot, where InnoDB takes shared locks
+        if kind < 0.05:
             steps.append(("a", f"INSERT INTO reply SELECT id + {rng.randint(1, 99) * 100}, NULL, n FROM post"))
         elif kind < 0.1:
             steps.append(("a", "SELECT 1 + 1"))
@@ -73,7 +73,7 @@ def scenario(rng: random.Random, *, snapshot_isolation: bool) -> list[Step]:
     return steps
 
 
-def _answer(connection: pymysql.Connection, sql: str) -> object:
+def answer(connection: pymysql.Connection, sql: str) -> object:
     with connection.cursor() as cursor:
         try:
             count = cursor.execute(sql)
@@ -100,13 +100,13 @@ def difference(oracle: dict, tested: dict, steps: Sequence[Step], *, snapshot_is
             each["b"].query(sql)
         each["a"].begin()
     for client, sql in [*steps, ("a", "COMMIT"), ("b", TABLES)]:
-        expected = _answer(oracle[client], sql)
+        expected = answer(oracle[client], sql)
         if expected == f"ERROR {LOCK_WAIT_TIMEOUT}":
             continue
-        actual = _answer(tested[client], sql)
+        actual = answer(tested[client], sql)
         if actual == f"ERROR {LOCK_WAIT_TIMEOUT}" or expected in (f"ERROR {RECORD_CHANGED}", f"ERROR {DEADLOCK}"):
             return None
-        # With ON a snapshot may move forward while nothing that it has read differs.
+        # With ON, MariaDB's snapshot begins with the first write, and FaunaDB's with the first plain read.
         may_differ = snapshot_isolation and sql.endswith("ORDER BY id") and isinstance(actual, list)
         if actual != expected and not may_differ:
             return f"{client}> {sql}\nMariaDB: {expected}\nFaunaDB: {actual}"
@@ -118,7 +118,7 @@ def check(oracle: Server, tested: Server, seed: int, scenarios: int, *, snapshot
     rng, mode = random.Random(seed), {"snapshot_isolation": snapshot_isolation}
     with clients(oracle, **mode) as theirs, clients(tested, **mode) as ours:
         for _ in range(scenarios):
-            steps = scenario(rng, **mode)
+            steps = scenario(rng)
             if difference(theirs, ours, steps, **mode):
                 steps = shrink(steps, lambda fewer: difference(theirs, ours, fewer, **mode) is not None)
                 script = [f"{client}> {sql}" for client, sql in steps]

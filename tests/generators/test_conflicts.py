@@ -64,7 +64,7 @@ def test_the_switch_is_a_server_setting():
         assert update_after_another_commit(server) == ((11,),)
 
 
-STALE_WRITES = [
+MISSING_WRITES = [
     "DELETE FROM post WHERE id = 1 AND n = 0",
     "DELETE FROM post WHERE n = 0 ORDER BY id LIMIT 1",
     "DELETE IGNORE FROM post WHERE id = 1 AND n = 0",
@@ -75,6 +75,8 @@ STALE_WRITES = [
     "UPDATE post SET n = (SELECT MAX(id) FROM reply) WHERE id = 1 AND n = 0",
     "UPDATE post JOIN reply USING (id) SET post.n = 5, reply.n = 5 WHERE post.n = 0",
     "SELECT * FROM post JOIN reply USING (id) WHERE post.n = 0 FOR UPDATE",
+]
+STALE_WRITES = [
     "UPDATE post SET n = 1 WHERE id = 1 LIMIT 1",
     "REPLACE INTO tag VALUES ('1', 5)",
     "INSERT INTO tag VALUES ('1', 5) ON DUPLICATE KEY UPDATE n = 5",
@@ -82,21 +84,28 @@ STALE_WRITES = [
 
 
 @pytest.mark.parametrize("change", ["DELETE FROM {} WHERE id = '1'", "UPDATE {} SET n = 1 WHERE id = '1'"])
-def test_a_row_that_matches_only_in_the_snapshot_is_a_conflict(mariadb_server, tested, change):
-    for server, errno in ((mariadb_server, conflicts.RECORD_CHANGED), (tested, conflicts.DEADLOCK)):
-        with conflicts.clients(server, snapshot_isolation=True) as found:
-            for write in STALE_WRITES:
-                for sql in (*conflicts.RESET, "UPDATE reply SET post = NULL"):
-                    found["b"].query(sql)
-                found["a"].begin()
-                found["a"].cursor().execute(conflicts.TABLES)
-                for table in ("post", "tag"):
-                    found["b"].query(change.format(table))
-                with pytest.raises(pymysql.MySQLError) as refused:
-                    found["a"].cursor().execute(write)
-                    pytest.fail(write)
-                assert refused.value.args[0] == errno, write
-                found["a"].rollback()
+def test_only_a_write_that_reaches_a_row_after_a_stale_read_is_a_conflict(tested, change):
+    with conflicts.clients(tested, snapshot_isolation=True) as found:
+        for write in (*MISSING_WRITES, *STALE_WRITES):
+            for sql in (*conflicts.RESET, "UPDATE reply SET post = NULL"):
+                found["b"].query(sql)
+            found["a"].begin()
+            found["a"].cursor().execute(conflicts.TABLES)
+            for table in ("post", "tag"):
+                found["b"].query(change.format(table))
+            is_refused = conflicts.answer(found["a"], write) == f"ERROR {conflicts.DEADLOCK}"
+            assert is_refused == (write in STALE_WRITES and change.startswith("UPDATE")), write
+            found["a"].rollback()
+
+
+@pytest.mark.parametrize(("read", "expected"), [("n", f"ERROR {conflicts.DEADLOCK}"), ("1", 2)])
+def test_a_value_that_was_read_as_missing_is_not_overwritten(tested, read, expected):
+    with conflicts.clients(tested, snapshot_isolation=True) as found:
+        found["a"].begin()
+        assert conflicts.answer(found["a"], f"SELECT {read} FROM post WHERE id = 4") == []
+        found["b"].query("INSERT INTO post VALUES (4, 7)")
+        assert conflicts.answer(found["a"], "INSERT INTO post VALUES (4, 1) ON DUPLICATE KEY UPDATE n = 1") == expected
+        found["a"].rollback()
 
 
 @pytest.mark.parametrize("key", ["1", "3"], ids=["new rowid", "reused rowid"])

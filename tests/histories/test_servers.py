@@ -79,9 +79,12 @@ def test_serializable(server: Server, layout: Layout, count: int, tmp_path: Path
 
 @SHORT
 def test_repeatable_read(server: Server, layout: Layout, count: int, tmp_path: Path) -> None:
-    """Snapshot isolation: two transactions may each miss what the other wrote, and nothing else."""
-    kinds = _record(server, layout, "REPEATABLE READ", count, tmp_path).kinds
-    assert set(kinds) <= {"G2-item", "G2-item-realtime"}
+    """As in InnoDB, reads see a snapshot and writes the latest rows. But no write replaces a value after a stale read of it."""
+    kinds = set(_record(server, layout, "REPEATABLE READ", count, tmp_path).kinds)
+    if isinstance(layout, RowLists):  # an own row follows the latest one, whose predecessors the snapshot may lack
+        assert not kinds & NEVER - {"incompatible order"}
+    else:
+        assert not kinds & {*NEVER, "lost update"}
 
 
 CROWDED = Shape(lists=3, ops_max=6)

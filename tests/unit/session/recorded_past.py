@@ -15,8 +15,6 @@ from fauna.errors import error
 from fauna.execute.engine import configure
 from fauna.session.as_of import microseconds
 from fauna.session.instance.instance import Instance
-from fauna.shard.sqlite.connection import Handle
-from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sql.convert.timestamp import timestamp_to_utc
 from fauna.txn.history_gaps import Gaps
 
@@ -65,24 +63,11 @@ class RecordedPast:
         self._layouts: dict[int, list[RecordedLayout]] = {}
         self._files = []
         for shard in node.storage.shards:
-            path = str(shard.path).replace(".db", ".recorded.db")
+            path = str(shard.image.handle._versions)  # connections attach it when a query needs it
             self._files.append(apsw.Connection(path))
             self._files[-1].execute("PRAGMA journal_mode = WAL")
             configure(self._files[-1])
-            self._attach_to(shard, path)
         node.chain.past = cast(Any, self)
-
-    def _attach_to(self, shard: SqliteShard, path: str) -> None:
-        def attached(handle: Handle) -> Handle:
-            handle.connection.execute("ATTACH ? AS hist", (f"file:{path}?mode=ro",))  # BEGIN IMMEDIATE would lock it
-            return handle
-
-        attached(shard._inline_reader)
-        attached(shard.writer.handle)
-        for handle in shard.pool._idle:
-            attached(handle)
-        open_reader = shard.pool._open_reader
-        shard.pool._open_reader = lambda: attached(open_reader())
 
     def close(self) -> None:
         for file in self._files:

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from fauna import native
 from fauna.chain.encoding import decode_change, split_payload
 from fauna.chain.packing import unpacked
+from fauna.native.library import calls_openssl
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
@@ -202,28 +202,18 @@ def blocks_of(directory: Path) -> list[list[bytes]]:
                 f"INSERT INTO t{number} VALUES ({first}, 5, {last}, -0.0)",
             ):
                 run_on(session, text)
+        assert {row[0] for row in answer(session, "CALL fauna.verify()")} == {"ok"}
         rows = node.storage.shards[0].autocommit_query("SELECT payload FROM fauna_blocks ORDER BY height", (), inline=False)
         blocks = [[*split_payload(unpacked(row[0]))] for row in rows]  # type: ignore[arg-type]
         return [block for block in blocks if all(decode_change(change).table[0] == "t" for change in block)]
 
 
-def test_the_same_blocks_for_every_type(tmp_path: Path) -> None:
-    """Rows that C writes at commit appear in the chain exactly like rows captured by SQLite's hook."""
-    with opened(tmp_path / "any") as (node, _):
-        if native.library(node.storage.shards[0].writer.handle.connection) is None:  # type: ignore[attr-defined]
-            pytest.skip("there is no compiled module")
-    by_c = blocks_of(tmp_path / "c")
-    library = native.compiled()
-    assert library is not None
-    library.calls_openssl(False)
+def test_the_blocks_of_every_type_match_the_rows(tmp_path: Path) -> None:
+    by_openssl = blocks_of(tmp_path / "openssl")
+    calls_openssl(False)
     try:
         by_hashlib = blocks_of(tmp_path / "hashlib")
     finally:
-        library.calls_openssl(True)
-    native.turn(False)
-    try:
-        by_hook = blocks_of(tmp_path / "hook")
-    finally:
-        native.turn(True)
-    assert len(by_c) == 3 * len(COLUMNS)
-    assert by_c == by_hook == by_hashlib
+        calls_openssl(True)
+    assert len(by_openssl) == 3 * len(COLUMNS)
+    assert by_openssl == by_hashlib

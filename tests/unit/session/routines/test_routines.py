@@ -182,11 +182,14 @@ class Running:
         return self.outcome
 
 
-def test_prune_that_waits_for_the_write_lock(node: Instance) -> None:
+def test_prune_that_waits_for_the_write_lock(node: Instance, monkeypatch: pytest.MonkeyPatch) -> None:
     pruner = connect(node, "shop")
-    writer = locked(node.storage.shards[0])  # a session's transaction would pass the lock on
+    file, is_waiting = node.storage.shards[0].file, threading.Event()
+    upkeep = file.upkeep
+    monkeypatch.setattr(file, "upkeep", lambda watch: is_waiting.set() or upkeep(watch))
+    writer = locked(node.storage.shards[0])
     running = Running(pruner, "CALL fauna.prune()")
-    until(lambda: pruner.watch.stop_waiting is not None)
+    until(is_waiting.is_set)
     node.sessions.kill(pruner.client.connection_id, query_only=True)
     assert running.ended(LOCK_WAIT_S / 2) == 1317
     writer.rollback()

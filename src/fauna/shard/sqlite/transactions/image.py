@@ -42,10 +42,11 @@ class Capture:
     parents   (table name, rowid) of the rows that its foreign keys rely on, from fauna_hold()
     matched   the same of the rows that an UPDATE has matched and left as they are, from fauna_leave()
     overflow  takes these, when there are many
+    unread    the table of the last row that could be read only after it had changed; a failure loses that row
     problem   what `overflow` has met, which is raised when SQLite has finished
     """
 
-    __slots__ = ("matched", "overflow", "parents", "problem", "rows")
+    __slots__ = ("matched", "overflow", "parents", "problem", "rows", "unread")
 
     def __init__(self, overflow: Callable[[Capture], None]) -> None:
         self.rows: list[tuple[str, int, int, Any, Any]] = []
@@ -53,6 +54,7 @@ class Capture:
         self.matched: list[Any] = []
         self.overflow = overflow
         self.problem: Exception | None = None
+        self.unread = ""
 
 
 class Image:
@@ -174,7 +176,8 @@ class Image:
             op, rowid = update.op, update.rowid
             old = None if op == "INSERT" else self.row(self.table(name), rowid)
             capture.rows.append((name, rowid, update.rowid_new, old, None if op == "DELETE" else _UNREAD))
-            self._has_unread = op != "DELETE"
+            if op != "DELETE":
+                self._has_unread, capture.unread = True, name
 
     def _read_new_row(self, capture: Capture) -> None:
         self._has_unread = False

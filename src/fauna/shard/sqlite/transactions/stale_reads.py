@@ -2,6 +2,7 @@
 
 A write uses the latest version of its row. It is refused if one of the transaction's plain reads has matched that row and used
 a column that others have changed since, unless the transaction has read the row again with a lock or has changed it before.
+A read that has looked for a row's values and missed it, because another has inserted it since, is stale too.
 
     A: SELECT n FROM t WHERE id = 1       B: UPDATE t SET n = 5 WHERE id = 1       A: UPDATE t SET n = 5 WHERE id = 1: 1213
     A: SELECT name FROM t WHERE id = 1    B: the same                              A: UPDATE t SET n = n + 1 …: n is 6
@@ -114,18 +115,23 @@ class StaleReads:
         if versions.unknown:
             return checks and not versions.unknown.isdisjoint(self._by_table)
         row = latest() if callable(latest) else latest
-        _, seen, home = versions.first.get(identity(table, key, row), (0, None, table)) if row is not None else (0, None, table)
-        if seen is None or row is None:
+        if row is None or (first := versions.first.get(identity(table, key, row))) is None:
             return False
-        if home is not table:  # its later reads would find the row on both shards
+        _, seen, home = first
+        if seen is not None and home is not table:  # its later reads would find the row on both shards
             return True
         return checks and any(_is_stale(reads[at], table, seen, row) for at in self._by_table.get(name, ()))
 
 
-def _is_stale(read: Read, table: Table, seen: Row, latest: Row) -> bool:
+def _is_stale(read: Read, table: Table, seen: Row | None, latest: Row) -> bool:
     statement, params = read
     for search in statement.searches():
-        if search.table == table.name and (used := table.picker(search.uses))(seen) != used(latest):
-            if params is None or table.range_of(search, params).has(seen):
-                return True
+        if search.table != table.name:
+            continue
+        if seen is None:  # a mere test for existence has read no value
+            differs = not search.uses <= {*search.columns, "_rowid"} and len(search.uses) > 1
+        else:
+            differs = (used := table.picker(search.uses))(seen) != used(latest)
+        if differs and (params is None or table.range_of(search, params).has(seen or latest)):
+            return True
     return False

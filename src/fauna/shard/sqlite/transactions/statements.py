@@ -27,7 +27,7 @@ from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.fastpath_stream import PacketStream
 from fauna.shard.sqlite.reader_pool import AnyRows
 from fauna.shard.sqlite.transactions.image import Capture
-from fauna.shard.sqlite.transactions.locks import Blocked, Range, Table, all_rows
+from fauna.shard.sqlite.transactions.locks import Blocked, Range, Reference, Table, all_rows
 from fauna.shard.sqlite.transactions.reads import briefly
 from fauna.shard.sqlite.transactions.snapshots import Snapshot
 from fauna.shard.sqlite.transactions.states import OPEN
@@ -467,14 +467,22 @@ class Statements:
             transaction.lock_changes(changes)
             for name, rowid in capture.parents:
                 transaction.lock_rows(self._image.table(name), (rowid,), shared=True)
-            # The parent that is missing, or the children that restrict, stay so until the transaction ends.
-            for table, _, old, new in changes[-1:] if isinstance(failed, RaisedByTrigger) else ():
-                for references, row, other in ((table.parents, new, old), (table.children, old, new)):
-                    for reference in references if row is not None else ():
-                        key = table.picker(reference.columns)
-                        if other is None or key(other) != key(row) or not reference.columns:
-                            related = self._image.table(reference.other)
-                            transaction.lock_range(related, related.with_values(reference.other_columns, (key(row),)), shared=True)
+            if isinstance(failed, RaisedByTrigger):
+                if capture.unread:
+                    table = self._image.table(capture.unread)
+                    for reference in (*table.parents, *table.children):
+                        transaction.lock_range(self._image.table(reference.other), all_rows(), shared=True, keeps=False)
+                for table, _, old, new in changes[-1:]:
+                    self._lock_related(table, table.parents, new, old)
+                    self._lock_related(table, table.children, old, new)
+
+    def _lock_related(self, table: Table, references: Sequence[Reference], row: Row | None, other: Row | None) -> None:
+        """Keep a missing parent missing, or restricting children present, for the keys in which `row` and `other` differ."""
+        for reference in references:
+            key = table.picker(reference.columns)
+            if row is not None and (other is None or key(other) != key(row) or not reference.columns):
+                related = self._image.table(reference.other)
+                self.branch.lock_range(related, related.with_values(reference.other_columns, (key(row),)), shared=True)
 
     def _lock_duplicates(self, sql: str, params: Params) -> None:
         """Share-lock the rows that have caused a duplicate key. If another transaction has written one, it may not stay."""
