@@ -31,6 +31,7 @@ KEYS_MAX: Final = 200_000
 _KEY_BYTES_MAX: Final = 16 << 20  # of a lookup's texts and byte strings
 _SOURCE_ROWS_PER_ROW: Final = 8  # finding the keys of a larger source costs more than fetching the whole target
 _OPTIMIZED_FROM_ROWS: Final = 1000  # any join order is quick for fewer rows
+_LOCKED_TABLE_ROWS_MIN: Final = 1000  # a smaller table is cheap to fetch whole, but that would lock all of it
 _IN_PARALLEL_FROM_US: Final = 5000.0
 # A shard that needs less time per row than this is read while the others wait.  The remaining work is building rows in Python,
 # where concurrent threads would only compete for the GIL.
@@ -141,7 +142,10 @@ class Gathering:
     def _estimate(self, table: Table) -> TableEstimate:
         found = self._estimates.get(table.id)
         if found is None:
-            found = self._estimates[table.id] = self._run.supply(f"{SIZE}{table.id}")
+            found = self._run.supply(f"{SIZE}{table.id}")
+            if self._run.locking and found.rows < _LOCKED_TABLE_ROWS_MIN:
+                found = TableEstimate(_LOCKED_TABLE_ROWS_MIN, {})
+            self._estimates[table.id] = found
         return found
 
     def _cheapest(self, placed: GatherFrom, rows: float = 0.0) -> Fetch:
