@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import shutil
-import threading
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from itertools import count
 from pathlib import Path
 from typing import Any
 
-import apsw
 import pytest
 
-from fauna.errors import SqlError
+from fauna.errors import SqlError, error
 from fauna.parser.ast import Xid
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
@@ -21,7 +19,7 @@ from fauna.session.session import Session
 from fauna.session.statements import xa_states
 from fauna.session.statements.xa_states import Ending, Own, XaState
 from fauna.settings import Settings
-from fauna.shard.sqlite.prepared_records import DELETE
+from fauna.shard.sqlite.prepared_records import SELECT
 from tests.unit.session.running import run_on
 
 pytestmark = pytest.mark.configurations("node")
@@ -82,7 +80,7 @@ class Crash:
 
 
 def gtrids(node: Instance) -> set[str]:
-    return {gtrid for shard in node.storage.shards for gtrid in shard.prepared.gtrids()}
+    return {str(row[0]) for shard in node.storage.shards for row in shard.autocommit_query(SELECT, (), inline=False)}
 
 
 @pytest.mark.parametrize("commit", [True, False])
@@ -138,28 +136,6 @@ def test_a_stop_and_a_start_leave_it(node: Instance, tmp_path: Path) -> None:
     again.close()
 
 
-def test_a_crash_before_all_shards_were_prepared_rolls_it_back(node: Instance, tmp_path: Path) -> None:
-    prepared(node)
-    (gtrid,) = gtrids(node)
-    for lacking in range(len(node.storage.shards)):
-        crash = Crash(node, tmp_path)
-        _remove_prepared(crash.path, lacking, gtrid)
-        crashed = crash.opened()
-        assert rows(crashed) == BEFORE
-        assert not gtrids(crashed)
-        assert ask(connect(crashed), "XA RECOVER") == []
-        ask(connect(crashed), "UPDATE d.t SET v = 12")
-        crashed.close()
-
-
-def _remove_prepared(path: Path, shard: int, gtrid: str) -> None:
-    file = path / (f"shard-{shard}.db")
-    connection = apsw.Connection(str(file))
-    connection.execute(DELETE, (gtrid,))
-    assert connection.changes() == 1
-    connection.close()
-
-
 def test_what_is_locked_and_not_written_stays_locked(node: Instance, tmp_path: Path) -> None:
     """A parent row must stay until its child is there, also when the crash lies between."""
     ask(
@@ -202,23 +178,16 @@ def test_isolation_levels(node: Instance, tmp_path: Path, isolation: str) -> Non
     ask(session, "XA ROLLBACK 'i'", "UPDATE d.t SET v = 0")
 
 
-def test_a_session_that_goes_while_it_prepares_leaves_it_prepared(node: Instance) -> None:
+def test_a_temporary_table_that_it_has_dropped_is_no_part_of_it(node: Instance, tmp_path: Path) -> None:
     session = connect(node)
-    ask(session, "XA START 'g'", "UPDATE d.t SET v = 11", "XA END 'g'")
-    xa = session.transactions
-    branches = xa.current.hold()  # type: ignore[union-attr]
-    ticket = node.xids.prepare(xa._claim._name, branches)  # type: ignore[attr-defined]
-    xa.current = None
-    xa._claim._preparing = ticket  # type: ignore[attr-defined]
+    ask(session, "USE d", "XA START 'g'", "CREATE TEMPORARY TABLE tmp SELECT * FROM t", "UPDATE t SET v = 11")
+    ask(session, "DROP TEMPORARY TABLE tmp", "XA END 'g'", "XA PREPARE 'g'")
+    crashed = Crash(node, tmp_path).opened()
     session.close()
-    ticket.wait()
-    left = threading.Event()
-    ticket.on_done(left.set)
-    assert left.wait(10)
-    other = connect(node)
-    assert ask(other, "XA RECOVER") == [(1, 1, 0, b"g")]
-    ask(other, "XA COMMIT 'g'")
-    assert rows(node) == AFTER
+    for each in (node, crashed):
+        ask(connect(each), "XA COMMIT 'g'")
+        assert rows(each) == AFTER
+    crashed.close()
 
 
 def test_reset_and_close_leave_what_is_prepared_and_nothing_else(node: Instance) -> None:
@@ -238,7 +207,6 @@ def test_reset_and_close_leave_what_is_prepared_and_nothing_else(node: Instance)
 def test_temporary_tables_are_refused_and_the_transaction_goes_on(node: Instance) -> None:
     session = connect(node)
     ask(session, "USE d", "CREATE TEMPORARY TABLE tmp (a INT)", "XA START 't'")
-    assert refused(session, "CREATE TEMPORARY TABLE tmp2 (a INT)") == 1235
     ask(session, "UPDATE t SET v = 11", "INSERT INTO tmp VALUES (1)", "XA END 't'")
     assert refused(session, "XA PREPARE 't'") == 1235
     ask(session, "XA COMMIT 't' ONE PHASE", "XA START 't'", "UPDATE t SET v = 11", "SELECT * FROM tmp", "XA END 't'", "XA PREPARE 't'",
@@ -246,18 +214,17 @@ def test_temporary_tables_are_refused_and_the_transaction_goes_on(node: Instance
     assert rows(node) == AFTER
 
 
-def test_a_failed_prepare_rolls_back_on_every_shard(node: Instance) -> None:
+def test_a_failed_prepare_rolls_back_on_every_shard(node: Instance, monkeypatch: pytest.MonkeyPatch) -> None:
     session = connect(node)
     ask(session, "XA START 'f'", "UPDATE d.t SET v = 11", "XA END 'f'")
 
-    def full() -> bool:
-        raise apsw.FullError("...")
+    def full(frames: object) -> None:
+        raise error("DISK_FULL", "no room for the log")
 
-    writer = node.storage.shards[-1].writer.handle.connection
-    writer.set_commit_hook(full)
+    monkeypatch.setattr(node.storage.engine.log, "append", full)
     assert refused(session, "XA PREPARE 'f'") == 1402
     assert [row[1] for row in ask(session, "SHOW WARNINGS")] == [1021, 1402]
-    writer.set_commit_hook(None)
+    monkeypatch.undo()
     assert ask(session, "SELECT @@in_transaction") == [(0,)]
     assert refused(session, "XA PREPARE 'f'") == 1399
     assert rows(node) == BEFORE

@@ -88,7 +88,8 @@ def prepare(transaction: Transaction, gtrid: str) -> Prepared:
         nonlocal parts
         parts = 0
         for parts, chunk in enumerate(transaction.changes.chunks(), 1):
-            encoded = [(change[0].shard.number, each) for change in chunk for each in encode_row_changes([change])]
+            kept = [change for change in chunk if change[0].is_logged]  # no temporary table survives a restart
+            encoded = [(change[0].shard.number, each) for change in kept for each in encode_row_changes([change])]
             yield name_of_part(gtrid, parts), with_digest(json.dumps([(n, b64encode(each).decode()) for n, each in encoded]))
         locks = [
             (table.shard.number, table.name, _rowids(mine.rows), _rowids(mine.shares), mine.is_whole)
