@@ -365,6 +365,8 @@ class Schedule:
             client.savepoint = len(client.done)
         elif step.sql == "ROLLBACK TO s":
             del client.done[client.savepoint :]
+        elif client.done and "ON DUPLICATE" in step.sql and isinstance(step.found, str):
+            pass  # it has not locked the key that it found free
         elif client.level != "READ-COMMITTED" or step.wants or step.found not in (0, [], *REFUSALS) or " " not in step.sql:
             client.done.append(step)
         if client.done and (client.done[0].sql != "BEGIN" or step.sql in ("COMMIT", "ROLLBACK")):

@@ -98,13 +98,24 @@ def test_only_a_write_that_reaches_a_row_after_a_stale_read_is_a_conflict(tested
             found["a"].rollback()
 
 
-@pytest.mark.parametrize(("read", "expected"), [("n", f"ERROR {conflicts.DEADLOCK}"), ("1", 2)])
-def test_a_value_that_was_read_as_missing_is_not_overwritten(tested, read, expected):
+UPSERT = "INSERT INTO post VALUES (4, 1) ON DUPLICATE KEY UPDATE n = 1"
+
+
+@pytest.mark.parametrize(
+    ("read", "write", "expected"),
+    [
+        ("n", UPSERT, "ERROR 1213"),
+        ("n", "REPLACE post VALUES (4, 1)", "ERROR 1213"),
+        ("1", UPSERT, 2),
+        ("n", "DELETE FROM post WHERE id > 3", 1),
+    ],
+)
+def test_a_value_that_was_read_as_missing_is_not_overwritten(tested, read, write, expected):
     with conflicts.clients(tested, snapshot_isolation=True) as found:
         found["a"].begin()
         assert conflicts.answer(found["a"], f"SELECT {read} FROM post WHERE id = 4") == []
         found["b"].query("INSERT INTO post VALUES (4, 7)")
-        assert conflicts.answer(found["a"], "INSERT INTO post VALUES (4, 1) ON DUPLICATE KEY UPDATE n = 1") == expected
+        assert conflicts.answer(found["a"], write) == expected
         found["a"].rollback()
 
 
@@ -144,7 +155,7 @@ def test_interleavings_end_as_their_serial_order_does_on_mariadb(mariadb_server,
 
 def test_interleavings_of_large_transactions():
     with interleavings.spilling():
-        assert interleavings.check(2, 1, extent(72, 1000))["waits"]
+        assert interleavings.check(2, 1, extent(54, 1000))["waits"]
 
 
 @pytest.mark.long

@@ -96,6 +96,7 @@ def _write_matching(run: Run, writer: Statements, plan: UpdatePlan | DeletePlan,
     if searches and not (len(searches) == 1 and searches[0].is_unique) and match.is_pure and not match.calls:
         rowids = _many_rowids(run, writer, plan, args)
         if rowids is not None:
+            writer.lock_searches(searches, params)  # those of the assignments' subqueries too
             return _write_in_batches(run, writer, plan, args, rowids)
     return writer.write(statement.sql, params, reads=statement, inline=run.inline)
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import closing
 from functools import partial
 from itertools import chain
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from fauna.catalog.slot_map import SlotMap
 from fauna.execute import inserting, scatter_gather, triggered_inserting, writing
@@ -190,11 +190,14 @@ class EmbeddedShards:
         self._session.must_be_current()
 
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
-        if plans[0][0].selected is not None:
-            self._choose_source_locks(plans[0][0])
-        if plans[0][0].triggered:
-            return triggered_inserting.insert(run, plans, tail)
-        return inserting.insert(run, plans, tail)
+        plan, transaction = plans[0][0], cast(Any, run.transaction)
+        if plan.selected is not None:
+            self._choose_source_locks(plan)
+        outer, transaction.upserts = transaction.upserts, plan.upsert is not None or plan.replacement is not None
+        try:
+            return (triggered_inserting.insert if plan.triggered else inserting.insert)(run, plans, tail)
+        finally:
+            transaction.upserts = outer
 
     def change(self, run: Run, plan: ChangePlan, args: Args, step: WriteOnShards) -> Counts:
         if plan.requirements.calls or isinstance(plan, RowwiseUpdatePlan):

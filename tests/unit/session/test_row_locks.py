@@ -94,3 +94,24 @@ def test_a_missing_key_is_locked_on_every_shard(sharded_story):
     sharded_story.tell("ann: BEGIN\nann: UPDATE t SET n = 1 WHERE id = 99\nbob: SET innodb_lock_wait_timeout = 0")
     for place in range(1, 9):
         sharded_story.tell(f"bob: INSERT INTO t VALUES (99, {place}, 0) => 1205")
+
+
+def test_a_waiting_search_leaves_later_rows_to_the_holder_of_an_earlier_one(sharded_story):
+    search = "SELECT id FROM t ORDER BY id FOR UPDATE"
+    sharded_story.tell("ann: BEGIN\nann: SELECT n FROM t WHERE id = 1 FOR UPDATE\nbob: BEGIN")
+    with pytest.raises(MustWait):
+        sharded_story.session("bob").execute(search, inline=False)
+    for key in range(2, 9):
+        sharded_story.tell(f"ann: UPDATE t SET n = 1 WHERE id = {key}")
+    sharded_story.tell(f"ann: COMMIT\nbob: {search} => {[(key,) for key in range(1, 9)]}")
+
+
+def test_a_large_update_waits_for_the_rows_of_its_subquery(story):
+    story.tell("""
+        ann: ROLLBACK
+        CREATE TABLE large (id INT PRIMARY KEY, n INT) SELECT seq AS id FROM seq_1_to_2500
+        ann: BEGIN
+        ann: INSERT INTO p VALUES (4)
+        bob: UPDATE large SET n = (SELECT MAX(id) FROM p) => 1205
+        ann: ROLLBACK
+    """)

@@ -46,6 +46,7 @@ class Exclusive:
     reads_latest = True
     slots = None
     is_large = True
+    upserts = False
     changes_count = locks_count = 0
     weight = 1 << 62
 

@@ -20,8 +20,8 @@ from fauna.native.library import encode_row_changes
 from fauna.shard.shard import READ_COMMITTED, TransactionOptions, waited
 from fauna.shard.sqlite.prepared_records import DELETE, INSERT, SELECT, TABLE, WITHOUT_PARTS, name_of_part
 from fauna.shard.sqlite.transactions.changes import Change
-from fauna.shard.sqlite.transactions.states import OPEN
-from fauna.shard.sqlite.transactions.transaction import State, Transaction
+from fauna.shard.sqlite.transactions.states import OPEN, State
+from fauna.shard.sqlite.transactions.transaction import Transaction
 from fauna.sqltypes import Ticket
 
 if TYPE_CHECKING:

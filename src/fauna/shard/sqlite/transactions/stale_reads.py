@@ -2,7 +2,7 @@
 
 A write uses the latest version of its row. It is refused if one of the transaction's plain reads has matched that row and used
 a column that others have changed since, unless the transaction has read the row again with a lock or has changed it before.
-A read that has looked for a row's values and missed it, because another has inserted it since, is stale too.
+For an upsert or a REPLACE, a read that has missed the row's values, because another has inserted it since, is stale too.
 
     A: SELECT n FROM t WHERE id = 1       B: UPDATE t SET n = 5 WHERE id = 1       A: UPDATE t SET n = 5 WHERE id = 1: 1213
     A: SELECT name FROM t WHERE id = 1    B: the same                              A: UPDATE t SET n = n + 1 …: n is 6
@@ -93,7 +93,7 @@ class StaleReads:
     def has_read(self, tables: Collection[str]) -> bool:
         return any(name in tables for statement, _ in list(self.reads) for name in statement.tables)
 
-    def refuses(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row, *, checks: bool) -> bool:
+    def refuses(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row, *, checks: bool, upserts: bool) -> bool:
         """Return whether a write of this row, which the transaction has locked but not changed before, is error 1213.
 
         Without `checks`, only a row that has moved to another shard since the snapshot is."""
@@ -118,6 +118,8 @@ class StaleReads:
         if row is None or (first := versions.first.get(identity(table, key, row))) is None:
             return False
         _, seen, home = first
+        if seen is None and not upserts:
+            return False
         if seen is not None and home is not table:  # its later reads would find the row on both shards
             return True
         return checks and any(_is_stale(reads[at], table, seen, row) for at in self._by_table.get(name, ()))

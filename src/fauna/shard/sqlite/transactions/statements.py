@@ -196,7 +196,7 @@ class Statements:
         self._locked(inline, work)
 
     def claim(self, table: str, keys: Sequence[Hashable], *, inline: bool = False) -> None:
-        self._under_mutex(inline, table, lambda found: self.branch.lock_rows(found, keys, shared=False))
+        self._under_mutex(inline, table, lambda found: self.branch.lock_found(found, keys, shared=False))
 
     def lock_tables(self, tables: Collection[str], *, inline: bool = False) -> None:
         for name in sorted(tables):
@@ -298,7 +298,7 @@ class Statements:
     def _lock_found(self, name: str, rows: Sequence[Row], shared: bool, refreshes: bool) -> None:
         table, rowids = self._image.tables.get(name) or self._image.table(name), [row[0] for row in rows if row[0] is not None]
         with self._mutex:
-            self.branch.lock_rows(table, rowids, shared=shared)
+            self.branch.lock_found(table, rowids, shared=shared)
         if refreshes and self.branch.stale is not None:
             self._refresh(name, (None,) if self.branch.footprints[table].is_whole else rowids)
 

@@ -42,6 +42,7 @@ _LISTED_ROWS_MAX: Final = 1_000  # of a table, in a transaction whose changes ha
 _LISTED_BYTES_MAX: Final = 64 << 20
 _SEARCHES_MAX: Final = 100_000  # each further one locks its whole table
 _LOCKED_ROWS_TESTED_MAX: Final = 64
+_FOUND_LISTS_MAX: Final = 64
 _CLAIMS_OF_ROW_MAX: Final = 64  # a table has no more keys
 _INLINE_ROWS_MAX: Final = 500  # of a transaction that ends on the event loop
 _INLINE_BYTES_MAX: Final = 1 << 20
@@ -55,12 +56,13 @@ class Transaction:
 
     counters    the next AUTO_INCREMENT values to store with the commit, by shard and table id
     has_passed  it has taken over a lock from a commit that was not durable yet
+    upserts     the running statement is an INSERT that may overwrite rows
     undos       counts its partial rollbacks
     wait        that of the last attempt, until the statement runs again
     """
 
     __slots__ = (
-        "_claims",
+        "_claims", "_found", "upserts",
         "_courteous_until_s", "_kept", "_marks", "_planned", "_savepoints", "_searches", "statements", "changes",
         "counters", "engine", "footprints", "has_passed", "has_views", "is_alone", "lock_wait_timeout_s", "reads_latest",
         "snapshot", "stale", "state", "terms", "undos", "wait", "waiters", "watch",
@@ -93,6 +95,8 @@ class Transaction:
         self._planned = _UNPLANNED  # `Engine.definitions` when the running statement's plan was checked
         self._courteous_until_s = 0.0
         self._claims: tuple[Hashable, ...] = ()
+        self._found: tuple[tuple[Footprint, list[Hashable], bool], ...] = ()  # see `lock_found`
+        self.upserts = False
 
     # -- state
 
@@ -216,7 +220,7 @@ class Transaction:
     def pause(self, retried: bool) -> None:
         if self.wait is not None and not retried:
             self.stop_waiting()
-        self._planned = _UNPLANNED
+        self._planned, self._found = _UNPLANNED, ()
         if self._claims:
             with self.engine.mutex:
                 self._drop_claims()
@@ -309,9 +313,11 @@ class Transaction:
             raise error("LOCK_WAIT_TIMEOUT")
         self._drop_searches()
         self._drop_claims()
+        self._drop_found()
         wait = waits.begin(self, blocked, timeout_s, self.watch)
         while wait.is_waiting and not wait.gives_way and (victim := waits.victim(self, wait.blocked)) is not None:
             victim = self if self.is_alone or not isinstance(victim, Transaction) else victim
+            assert victim.wait is not None
             if victim.is_alone:  # it starts again anyway, so it gives way without an error
                 victim.wait.gives_way = True
                 victim._give_way()
@@ -368,6 +374,26 @@ class Transaction:
                 mine.shares.add(key)
             elif key not in mine.shares:
                 mine.keep(all_rows(), [])
+
+    def lock_found(self, table: Table, keys: Sequence[Hashable], *, shared: bool) -> None:
+        """Lock rows that a search has found. A statement that waits frees them: it has not locked them in the order of their
+        keys, on which applications rely to avoid deadlocks."""
+        if len(self._found) < _FOUND_LISTS_MAX:
+            mine = self.footprints.get(table) or self._enter(table, shared=shared)
+            held = mine.shares if shared else mine.rows
+            self._found += ((mine, [key for key in keys if key not in held], shared),)
+        self.lock_rows(table, keys, shared=shared)
+
+    def _drop_found(self) -> None:
+        found, self._found = self._found, ()
+        for mine, keys, shared in found:
+            for key in keys:
+                if shared:
+                    mine.shares.discard(key)
+                elif mine.rows.get(key, ()) is None:
+                    del mine.rows[key]
+        if found and self.waiters:
+            self.engine.waits.serve(self)
 
     def claim_values(self, table: Table, values: Iterable[Hashable]) -> None:
         """Reserve unique values on all shards, from their lookup until their row is written or the statement waits."""
@@ -433,8 +459,8 @@ class Transaction:
                 self.wait_for(blocked.without_turn())
 
     def must_be_fresh(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row) -> None:
-        checks = self.terms.checks_writes
-        if self.stale is not None and self.stale.refuses(table, key, latest, checks=checks is not None and checks()):
+        is_checked = self.terms.checks_writes is not None and self.terms.checks_writes()
+        if self.stale is not None and self.stale.refuses(table, key, latest, checks=is_checked, upserts=self.upserts):
             raise error("SNAPSHOT_CONFLICT")
 
     def lock_matched(self, table: Table, rowid: int) -> None:
