@@ -32,27 +32,27 @@ PORT ?= 3306
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-demo: .venv/.sources ## run the blog, shop, inventory and ledger scenarios on a fresh server
+demo: .venv/.native ## run the blog, shop, inventory and ledger scenarios on a fresh server
 	$(BIN)/faunadb demo
 
-install: .venv/.sources ## install FaunaDB in .venv
+install: .venv/.native ## install FaunaDB in .venv
 	@echo "installed: $(BIN)/faunadb"
 
-serve: .venv/.sources ## run a server (DATA=directory PORT=number)
+serve: .venv/.native ## run a server (DATA=directory PORT=number)
 	$(BIN)/faunadb serve --data $(DATA) --port $(PORT)
 
-test: .venv/.tests .venv/.compiled ## run every test except the long ones
+test: .venv/.tests ## run every test except the long ones
 	$(SHORT_TESTS) $(ARGS)
 
-test-quick: .venv/.tests .venv/.sources ## run the unit tests and golden scripts that are quick, without compiling
+test-quick: .venv/.tests ## run the unit tests and golden scripts that are quick
 	$(SHORT_TESTS) --quick $(QUICK) $(ARGS)
 
-test-long: .venv/.tests .venv/.compiled ## also run the long tests: compliance suites, crashes, fuzzing, other server releases
+test-long: .venv/.tests ## also run the long tests: compliance suites, crashes, fuzzing, other server releases
 	tools/system_packages.sh containers
 	PATH="$$PATH:$$(tools/deploy_tools.sh)" FAUNA_TEST_FULL=1 FAUNA_TEST_FORK=0 FAUNA_TEST_SERVERS="$$(tools/test_servers.sh)" \
 		$(PYTEST) $(ARGS)
 
-durations: .venv/.tests .venv/.compiled ## run the tests of `make test` and record how long they take
+durations: .venv/.tests ## run the tests of `make test` and record how long they take
 	$(SHORT_TESTS) --record-durations
 
 bench: .venv/.bench ## compare speed with MariaDB and write docs/benchmarks.md (ARGS=--quick: two minutes)
@@ -81,6 +81,7 @@ clean: ## remove the files that these targets created
 # Independent steps run in parallel: the C extension with the environment, and the bytecode with the packages.
 .venv/bin/python:
 	@test -n "$(PYTHON)" || { echo "Python 3.14 or newer is needed (PYTHON=... names it)"; exit 1; }
+	@PYTHON=$(PYTHON) tools/system_packages.sh compile
 	@$(QUIETLY) "creating .venv and compiling the C extension" sh -c \
 		'$(PYTHON) tools/compile.py --native & $(PYTHON) -m venv .venv; made=$$?; wait; exit $$made' 2>/dev/null || { \
 		rm -rf .venv; test "$$(id -u)" = 0 && \
@@ -89,25 +90,15 @@ clean: ## remove the files that these targets created
 		{ echo "cannot make .venv: install Python's venv module (Debian: python3-venv)"; exit 1; }
 
 .venv/.installed: pyproject.toml setup.py | .venv/bin/python
+	@$(BIN)/python tools/compile.py --native
 	@$(QUIETLY) "installing FaunaDB in .venv" sh -c '$(BIN)/python -m compileall -q src/fauna & \
 		$(BIN)/python -m pip install --disable-pip-version-check --no-compile --editable .; made=$$?; wait; exit $$made'
 	@touch $@
 
-# Remove compiled modules whose sources have changed, because Python prefers a compiled module to its source.
-.PHONY: .venv/.sources .venv/.native
-.venv/.sources: .venv/.native
-	@$(BIN)/python tools/compile.py --remove-old
-
 # Recompile the C extension if it has changed, which takes a few seconds.
+.PHONY: .venv/.native
 .venv/.native: .venv/.installed
 	@$(BIN)/python tools/compile.py --native
-
-# Compile the hot path with mypyc unless FAUNA_COMPILE=0. Second expansion lists its files only for targets that need them.
-.SECONDEXPANSION:
-.venv/.compiled: .venv/.installed tools/compile.py $$(shell $$(PYTHON) tools/compile.py --list 2>/dev/null)
-	@test "$(FAUNA_COMPILE)" = 0 || { PYTHON=$(BIN)/python tools/system_packages.sh compile; $(PIP) --editable '.[compile]'; }
-	@$(if $(REQUIRE_COMPILED),FAUNA_COMPILE=1) $(BIN)/python tools/compile.py
-	@touch $@
 
 .venv/.tests: .venv/.installed pyproject.toml tools/system_packages.sh tests/drivers/node/package.json clients/node/package.json | .venv/.native
 	@PYTHON=$(BIN)/python tools/system_packages.sh test
@@ -118,7 +109,7 @@ clean: ## remove the files that these targets created
 		echo "the dependencies of $$each could not be installed: its tests are skipped"; done; fi
 	@touch $@
 
-.venv/.bench: .venv/.compiled .venv/.native pyproject.toml tools/system_packages.sh
+.venv/.bench: pyproject.toml tools/system_packages.sh | .venv/.native
 	@PYTHON=$(BIN)/python tools/system_packages.sh bench
 	@touch $@
 

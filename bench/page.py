@@ -82,10 +82,7 @@ def write(figures: list[Figure]) -> None:
 
 
 def write_applications(lines: list[str]) -> None:
-    """Add rows to the table of application workloads, in place of older ones of the same workload and build."""
+    """Add rows to the table of application workloads, in place of older ones of the same workload."""
     before, rule, old = PAGE.read_text().rpartition("---|\n")
-    workloads: dict[str, dict[str, str]] = {}
-    for line in [*old.splitlines(), *lines]:
-        workload, build, *_ = line.split(" | ")
-        workloads.setdefault(workload.partition(" (")[0], {})[build] = line
-    PAGE.write_text(before + rule + "".join(f"{line}\n" for builds in workloads.values() for line in builds.values()))
+    workloads = {line.split(" | ")[0].partition(" (")[0]: line for line in [*old.splitlines(), *lines]}
+    PAGE.write_text(before + rule + "".join(f"{line}\n" for line in workloads.values()))

@@ -25,14 +25,10 @@ FROM base AS build
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends gcc g++ make libc6-dev \
     && python3 -m venv /opt/faunadb
-# 1 also compiles the hot path with mypyc, which makes the server faster and the build several minutes longer.
-ARG COMPILE=0
 COPY LICENSE MANIFEST.in README.md pyproject.toml setup.py /source/
-COPY tools /source/tools
+COPY tools/compile.py /source/tools/
 COPY src /source/src
-RUN if [ "${COMPILE}" = 1 ]; then export FAUNA_COMPILE=1; fi \
-    && pip install --no-cache-dir /source \
-    && python -c "import fauna.native.library"
+RUN pip install --no-cache-dir /source
 COPY deploy/ready.py /opt/faunadb/bin/faunadb-ready
 RUN chmod 755 /opt/faunadb/bin/faunadb-ready && chmod -R a+rX /opt/faunadb
 

@@ -16,7 +16,7 @@ from tests.extent import FULL
 
 @pytest.hookimpl(tryfirst=True)  # before `-m` selects
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    if FULL:  # long tests repeat the short ones under sanitizers and without C, and need every configuration
+    if FULL:  # long tests repeat the short ones under sanitizers, and need every configuration
         return
     tests = defaultdict(lambda: defaultdict(list))
     for item in items:

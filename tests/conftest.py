@@ -31,7 +31,6 @@ from tests.harness import NotAvailable, Server, faunadb, mariadb
 from tests.harness.forking import ForkServer, forked_starts
 from tests.router.cluster import cluster
 from tests.startup.cheap_keys import use_cheap_keys
-from tools.compile import stale
 
 pytest_plugins = ["tests.configurations", "tests.durations", "tests.watchdog"]
 
@@ -124,10 +123,7 @@ def silent_port() -> Iterator[int]:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Refuse modules that were compiled from older sources, and give child processes the start-up cache."""
-    old = stale()
-    if old:
-        raise pytest.UsageError(f"compiled before {old[0].name} changed: run `make install` (or tools/compile.py --remove)")
+    """Give child processes the start-up cache."""
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:  # as in a script's background job; children would ignore Ctrl-C too
         signal.signal(signal.SIGINT, signal.default_int_handler)
     gc.set_threshold(YOUNG_OBJECTS_MAX)

@@ -11,5 +11,4 @@ cd "$place"
 unset PYTHONPATH
 "$root/.venv/bin/python" -m venv environment
 environment/bin/pip install --quiet "$root"/dist/faunasql-*.whl
-environment/bin/python -c 'import fauna.native.library'
 environment/bin/faunadb demo

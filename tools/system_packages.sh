@@ -3,6 +3,7 @@
 # ZooKeeper and other programs that the tests use if they are installed, or `containers` for podman.
 #
 # As root on a machine with apt-get: installs what is missing (and updates the package lists only if that fails).
+# For `compile`, which FaunaDB cannot run without, it also uses sudo if that asks for no password.
 # Otherwise: lists the missing packages; steps and tests that need them are skipped.  Never fails.
 set -u
 
@@ -33,10 +34,10 @@ elif [ "$purpose" = containers ]; then
   need iproute2 have ip
   need iptables have iptables
 elif [ "$purpose" != bench ]; then
-  need gcc have gcc
-  need libc6-dev test -e /usr/include/stdlib.h
+  need "gcc libc6-dev" eval 'echo "#include <stdlib.h>" | ${CC:-cc} -E -'
   python=${PYTHON:-python3}
-  need python3-dev "$python" -c 'import os, sysconfig; assert os.path.exists(sysconfig.get_path("include") + "/Python.h")'
+  need "$("$python" -c 'import sys; print("python%d.%d-dev" % sys.version_info[:2])')" \
+    "$python" -c 'import os, sysconfig; assert os.path.exists(sysconfig.get_path("include") + "/Python.h")'
 fi
 if [ "$purpose" = test ] || [ "$purpose" = bench ]; then
   need mariadb-server have mariadbd
@@ -56,13 +57,15 @@ if [ "$purpose" = test ]; then
 fi
 
 [ ${#missing[@]} -eq 0 ] && exit 0
-if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-  echo "installing packages for $purpose: ${missing[*]}"
-  export DEBIAN_FRONTEND=noninteractive
+sudo=
+[ "$(id -u)" != 0 ] && [ "$purpose" = compile ] && have apt-get >/dev/null && sudo -n true 2>/dev/null && sudo="sudo -n"
+if { [ "$(id -u)" = 0 ] || [ -n "$sudo" ]; } && have apt-get >/dev/null; then
+  echo "installing packages for $purpose with ${sudo:+sudo }apt-get: ${missing[*]}"
+  apt() { $sudo env DEBIAN_FRONTEND=noninteractive apt-get "$@"; }
   # A package must not start servers of its own; the tests start private ones.
-  install() { apt-get install -y -q --no-install-recommends "${missing[@]}" >/dev/null 2>&1; }
-  install || { apt-get update -q >/dev/null 2>&1; install; } || echo "could not install all of: ${missing[*]}"
-else
+  install() { apt install -y -q --no-install-recommends "${missing[@]}" >/dev/null 2>&1; }
+  install || { apt update -q >/dev/null 2>&1; install; } || echo "could not install all of: ${missing[*]}"
+elif [ "$purpose" != compile ]; then # tools/compile.py names what it needs
   echo "continuing without these packages: ${missing[*]}"
 fi
 exit 0

@@ -8,6 +8,5 @@ Workloads:
   overheads  statements that are seen for the first time, connecting, and an UPDATE with a trigger
   binlog     tpcc and the ORM's writes, beside a MariaDB with a synced binlog
 
-The table has rows for each build.  `make bench` measures the mypyc build; after `python tools/compile.py --remove`, this command
-measures what `pip install .` gives.  A run fails if the servers return different rows in tpch or orm.
+A run fails if the servers return different rows in tpch or orm.
 """

@@ -13,7 +13,6 @@ from bench import applications, page
 from bench.applications import orm, tpcc, tpch
 from bench.applications.measuring import Cost, Pair
 from bench.figures import BINLOG_OPTIONS, WITH_BINLOG
-from fauna.session import session
 from tests.harness import NotAvailable, faunadb, mariadb
 
 
@@ -28,10 +27,6 @@ WORKLOADS: Final = {
 }  # fmt: skip
 
 
-def _build() -> str:
-    return "default" if session.__file__.endswith(".py") else "mypyc"
-
-
 def run(names: list[str], rounds: int, *, writes_page: bool) -> None:
     """Measure each workload on fresh servers."""
     for name in names:
@@ -40,7 +35,7 @@ def run(names: list[str], rounds: int, *, writes_page: bool) -> None:
             costs = WORKLOADS[name]((theirs, ours), rounds)
         conditions = f"{time.strftime('%Y-%m-%d', time.gmtime())}, load {os.getloadavg()[0]:.1f} on {os.cpu_count()} processors"
         lines = [
-            f"| {each.name} | {_build()} | {each.mariadb_us:,.0f} | {each.faunadb_us:,.0f} | {each.time:.2f} | {each.speed:.2f} "
+            f"| {each.name} | {each.mariadb_us:,.0f} | {each.faunadb_us:,.0f} | {each.time:.2f} | {each.speed:.2f} "
             f"| {conditions} |"
             for each in costs
         ]

@@ -54,12 +54,11 @@ class HybridClock:
 
     def next_us(self) -> int:
         """Return a unique time, later than all times returned or observed so far."""
-        now_us, lock = self._clock.utc_us(), self._lock
+        now_us = self._clock.utc_us()
         if self._last_us - now_us > _BEHIND_US_MAX:
             return self._next_while_behind_us()
-        lock.acquire()  # `with` is slower in compiled code
-        self._last_us = last_us = max(now_us, self._last_us + 1)
-        lock.release()
+        with self._lock:
+            self._last_us = last_us = max(now_us, self._last_us + 1)
         return last_us
 
     def _next_while_behind_us(self) -> int:

@@ -31,13 +31,15 @@ def sources(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return clone.parent / archive.name.removesuffix(".tar.gz")
 
 
-def call(tree: Path, hook: str, **environment: str) -> Path:
-    """Call a hook of the build backend in `tree` as pip does, and return what it built."""
-    code = f"import build_backend; print(build_backend.{hook}('dist'))"
-    done = subprocess.run(
-        [sys.executable, "-c", code], cwd=tree, env=os.environ | {"PYTHONPATH": "tools"} | environment,
-        capture_output=True, text=True, check=False,
-    )  # fmt: skip
+def run_hook(tree: Path, hook: str, **environment: str) -> subprocess.CompletedProcess[str]:
+    """Call a hook of the build backend in `tree`, as pip does."""
+    command = [sys.executable, "-c", f"from setuptools import build_meta; print(build_meta.{hook}('dist'))"]
+    return subprocess.run(command, cwd=tree, env=os.environ | environment, capture_output=True, text=True, check=False)
+
+
+def call(tree: Path, hook: str) -> Path:
+    """Return what a hook builds."""
+    done = run_hook(tree, hook)
     assert done.returncode == 0, done.stdout[-3000:] + done.stderr[-3000:]
     return tree / "dist" / done.stdout.splitlines()[-1]
 
@@ -51,22 +53,26 @@ def test_the_source_distribution_has_what_it_takes(sources: Path) -> None:
     there = {path.relative_to(sources) for path in sources.rglob("*")}
     known = subprocess.run(["git", "-C", ROOT, "ls-files", "src"], capture_output=True, text=True, check=True).stdout.split()
     assert {path for path in here if str(path) in known} - there == set()
-    assert {Path(name) for name in ("README.md", "LICENSE", "tools/compile.py", "tools/release_order.py")} <= there
+    assert {Path(name) for name in ("README.md", "LICENSE", "tools/compile.py")} <= there
+
+
+@pytest.mark.parametrize(
+    ("compiler", "cause"), [("no-such-compiler", "there is no C compiler"), ("false", "the compiler failed")]
+)
+def test_a_failed_build_says_what_to_install(sources: Path, compiler: str, cause: str) -> None:
+    done = run_hook(sources, "build_wheel", CC=compiler)
+    assert done.returncode != 0 and not [*sources.glob("dist/*.whl")]
+    assert cause in done.stderr and "apt install gcc" in done.stderr and "Traceback" not in done.stderr
 
 
 @pytest.mark.long
-@pytest.mark.skipif(compiling.obstacle() != "", reason=compiling.obstacle())
-def test_a_wheel_has_compiled_modules_and_a_description(sources: Path) -> None:
-    pytest.importorskip("mypyc", reason="the compiler is not installed")
-    script = sources / "tools" / "compile.py"  # one module instead of all, which take minutes
-    text = script.read_text("utf-8")
-    start, end = text.index('    for name in """'), text.index('    """.split()')
-    script.write_text(text[:start] + '    for name in """ clock\n' + text[end:], "utf-8")
-    with zipfile.ZipFile(call(sources, "build_wheel", FAUNA_COMPILE="1")) as wheel:
+def test_a_wheel_has_the_extension_and_a_description(sources: Path) -> None:
+    built = call(sources, "build_wheel")
+    assert "-cp314-abi3-" in built.name
+    with zipfile.ZipFile(built) as wheel:
         names = wheel.namelist()
         description = wheel.read(next(name for name in names if name.endswith("/METADATA"))).decode()
-    compiled = {re.sub(r"\..*", "", name) for name in names if name.endswith(".so")}
-    assert compiled == {"fauna__mypyc", "fauna/clock", "fauna/native/library"}
+    assert [name for name in names if name.endswith(".so")] == ["fauna/native/library.abi3.so"]
     assert [name for name in names if name.endswith((".c", ".h"))] == []
     assert "fauna/py.typed" in names and "fauna/sql/collation_weights/general.bin" in names
     assert "Name: faunasql\n" in description and "\n# FaunaDB\n" in description

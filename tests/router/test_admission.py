@@ -168,7 +168,7 @@ def test_the_proxys_internal_refusal_reaches_no_client(group: Cluster, monkeypat
     connect, pending = BackendConnection.connect, [refused]
 
     class RefusingOnce:
-        """A transport that replaces one command.  Compiled code would not call a patched method of the connection."""
+        """A transport that replaces one command."""
 
         def __init__(self, transport: asyncio.Transport) -> None:
             self._transport = transport

@@ -120,7 +120,7 @@ def test_a_replica_that_lacks_the_last_write_never_serves(with_replica) -> None:
     async def check(replicas: Replicas, on_primary: BackendSession) -> None:
         reader = replicas.session(on_primary)
         assert await replicas.ready(reader)
-        replicas._position = "0-1-999999999"  # compiled code would not call a patched method
+        replicas._position = "0-1-999999999"
         assert [await replicas.ready(reader) for _ in range(3)] == [False] * 3
 
     with_replica(check)

@@ -23,16 +23,10 @@ def _needs_git() -> None:
         pytest.skip("these are not the files of a git repository")
 
 
-@pytest.mark.parametrize("target", ["demo", "install", "serve"])
-def test_what_is_only_used_is_not_compiled(tmp_path: Path, target: str) -> None:
+@pytest.mark.parametrize("target", ["demo", "install", "serve", "test", "bench"])
+def test_the_compiler_is_installed_before_it_is_needed(tmp_path: Path, target: str) -> None:
     asked = subprocess.run(["make", "--dry-run", target], capture_output=True, text=True, check=True, cwd=fresh_clone(tmp_path))
-    assert "tools/compile.py --remove-old\n" in asked.stdout
-    assert not re.search(r"tools/compile.py\n|\[compile\]", asked.stdout)
-
-
-def test_what_is_measured_is_compiled(tmp_path: Path) -> None:
-    asked = subprocess.run(["make", "--dry-run", "test"], capture_output=True, text=True, check=True, cwd=fresh_clone(tmp_path))
-    assert "tools/compile.py\n" in asked.stdout
+    assert asked.stdout.index("system_packages.sh compile") < asked.stdout.index("tools/compile.py --native")
 
 
 @pytest.mark.long
@@ -41,7 +35,6 @@ def test_the_demo_runs_in_a_fresh_clone(tmp_path: Path) -> None:
     done = subprocess.run(["make", "demo"], capture_output=True, text=True, check=False, cwd=clone)
     assert done.returncode == 0, done.stdout + done.stderr
     assert re.search(r"^All \d+ checks passed\.$", done.stdout, re.MULTILINE)
-    assert {made.name for made in clone.glob("src/**/*.so")} <= {"library.abi3.so"}  # a few seconds' work, not minutes'
 
 
 def test_a_quiet_command_is_heard_of_while_it_runs_and_when_it_fails() -> None:

@@ -50,7 +50,7 @@ class _OnServer:
 
     text: str
     route: Route
-    context: tuple[Any, ...]  # the mypyc build refuses attributes that are tuples of a fixed length
+    context: tuple[Any, ...]
     is_plain: bool
     is_local: bool = False
     ran_locally: bool = False

@@ -10,10 +10,9 @@ from typing import Final, NamedTuple
 from fauna.cluster.chain.stamp import CommitStamp
 from fauna.errors import SqlError, error
 from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS, EVICTED, StaleCatalog
-from fauna.router.backend.collector import Collector
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.replies import replies_of
-from fauna.router.backend.session import COMMIT, DDL, NAMED_LOCK, READ, ROLLBACK, BackendSession, Command
+from fauna.router.backend.session import COMMIT, DDL, NAMED_LOCK, READ, ROLLBACK, BackendSession, Collector, Command
 from fauna.router.backend.settings import SharedSettings
 from fauna.router.loop_bridge import Call, LoopBridge, raise_
 from fauna.router.metadata.kills import Kills

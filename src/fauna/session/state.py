@@ -240,7 +240,6 @@ class State:
         )
         return self.scope
 
-
     def zone(self) -> str:
         """Return the session's time zone, normalizing every spelling of UTC to "UTC"."""
         name = str(self.variables.values["time_zone"])
@@ -322,7 +321,7 @@ class State:
         return self._fresh_context(storing, keeps_warnings)
 
     def _fresh_context(self, storing: bool, keeps_warnings: bool) -> StatementContext:
-        """Create a context. This is a separate method because mypyc allocates a function's closures on every call."""
+        """Create a context, when the last one cannot be reused."""
         last, scope, values = self.diagnostics, self.scope, self.variables.values
         context = StatementContext(
             scope.strict,

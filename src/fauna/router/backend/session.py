@@ -14,7 +14,6 @@ from fauna.cluster.proxy.protocol import UNCHECKED
 from fauna.errors import SqlError, error
 from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.catalog_version import EVICTED, CatalogVersion, StaleCatalog
-from fauna.router.backend.collector import Collector
 from fauna.router.backend.connection import NOT_FORWARDED, BackendConnection
 from fauna.router.backend.key_errors import OF_KEYS, with_last
 from fauna.router.backend.outcome import GENERATES, HIDES_IDS
@@ -43,6 +42,14 @@ _COM_QUERY: Final = b"\x03"
 _COM_STMT_CLOSE: Final = b"\x19"
 _NAMING: Final = OF_KEYS
 _OF_PREPARED: Final = frozenset({0x17, 0x1A, 0x1C, 0xFA})  # COM_STMT_EXECUTE, RESET, FETCH, BULK_EXECUTE
+
+
+class Collector:
+    """The base of a client that uses no part of a reply before all of it has arrived."""
+
+    def discard(self) -> None:
+        """Forget the packets received so far, because the connection was lost."""
+        raise NotImplementedError
 
 
 class Command(NamedTuple):

@@ -47,7 +47,7 @@ class Block:
 def rest_after(data: bytes) -> None:
     """Yield the interpreter lock after large `data` was copied, because it will be copied again."""
     if len(data) >= LARGE_BYTES:
-        time.sleep(0)  # mypyc code never yields the interpreter lock by itself
+        time.sleep(0)
 
 
 class BlockReader:

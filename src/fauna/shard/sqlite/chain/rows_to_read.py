@@ -54,11 +54,7 @@ class RowsToRead:
                 yield encode_change(kind, self._tables.names[table], key, old, new)
 
     def _before(self, table: str, key: int, sql: str) -> list[Any] | None:
-        """Return the row as last committed, if it existed, or None if its table has other columns now.
-
-        This is separate from the generator because tools/release_order.py cannot analyze mypyc's code for `yield` inside
-        `except`.
-        """
+        """Return the row as last committed, if it existed, or None if its table has other columns now."""
         connection = self._committed().connection
         try:
             return connection.execute(sql, (key,)).fetchall()
