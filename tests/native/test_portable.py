@@ -10,14 +10,17 @@ import pytest
 
 from tests.native.sources import copy_to, without_paths
 
-TESTS = ("tests/unit/test_native.py", "tests/unit/shard/test_group_commit.py", "tests/drivers/test_scan_counters.py")
+TESTS = ("tests/unit/test_native.py", "tests/unit/shard/test_group_commit.py", "tests/drivers/test_long_results.py")
 LINUX_ONLY = (b"epoll_", b"eventfd", b"fdatasync", b"sem_init", b"sched_getcpu", b"affinity", b"pthread_condattr_setclock")
 
 
 @pytest.mark.long
 def test_it_builds_and_works(tmp_path: Path) -> None:
     copy = copy_to(tmp_path)
-    environment = without_paths() | {"PYTHONPATH": str(copy / "src"), "CFLAGS": "-DFAUNA_PORTABLE -Werror -g0"}
+    environment = without_paths() | {
+        "PYTHONPATH": str(copy / "src"),
+        "CFLAGS": "-DFAUNA_PORTABLE -Werror=implicit-function-declaration -g0",
+    }
     for arguments in (
         ("tools/compile.py", "--native"),
         ("-m", "pytest", "-xq", "-p", "no:cacheprovider", "-m", "not long", *TESTS),

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import random
 import tracemalloc
-from collections.abc import Callable
-from functools import partial
+from bisect import bisect_right
+from itertools import accumulate
 from typing import Any
 
-from fauna import native
-from fauna.chain.encoding import DELETE, INSERT, REWRITE, varint
+from fauna.chain.encoding import DELETE, INSERT, REWRITE, encode_change, encode_row, text, varint
 from fauna.chain.packing import RAW, Packer
-from fauna.shard.spool import Spool, split_changes
+from fauna.native.library import split_changes
+from fauna.shard.spool import Spool
 from fauna.shard.sqlite.chain.block_prefix import encode_changes
 
 
@@ -78,25 +78,18 @@ def test_what_does_not_get_smaller_is_packed_without_another_copy() -> None:
     assert packed[1:] == b"length" + change
 
 
-def _with_and_without_c(call: Callable[[], object]) -> tuple[object, object]:
-    try:
-        native.turn(False)
-        without = call()
-    finally:
-        native.turn(True)
-    return call(), without
-
-
-def test_c_splits_changes_as_python_does() -> None:
-    data = b"".join([varint(size) + bytes(size) for size in (0, 1, 127, 128, 0, 300)])
+def test_only_complete_changes_are_split_off() -> None:
+    changes = [bytes(size) for size in (0, 1, 127, 128, 0, 300)]
+    framed = [varint(len(change)) + change for change in changes]
+    data, ends = b"".join(framed), [0, *accumulate(map(len, framed))]
     for end in range(len(data) + 1):
-        with_c, without = _with_and_without_c(partial(split_changes, data[:end]))
-        assert with_c == without
+        count = bisect_right(ends, end) - 1
+        assert split_changes(data[:end]) == (changes[:count], ends[count])
     assert split_changes(b"\x01a" + b"\xff" * 12 + b"\x01") == ([b"a"], 2)
 
 
 def test_c_encodes_changes_as_python_does() -> None:
     rows = [(1, None), (-(1 << 63), "é", b"\0", -0.0, 1 << 62), ((1 << 63) - 1, "", b"", "x" * 70_000)]
     for kind in (INSERT, DELETE, REWRITE):
-        with_c, without = _with_and_without_c(partial(encode_changes, kind, "t7", rows))
-        assert with_c == without
+        expected = [encode_change(kind, text("t7"), row[0], encode_row(row[1:]), b"") for row in rows]
+        assert encode_changes(kind, "t7", rows) == expected

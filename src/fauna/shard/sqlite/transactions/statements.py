@@ -270,10 +270,10 @@ class Statements:
                 transaction.stale.refreshed.add((name, rowids[0][0]))
             found: Packets | list[Row] | None
             found = (
-                handle.execute(statement.sql, params).fetchall()
+                handle.execute(statement.sql, params).fetchall()  # type: ignore[assignment]
                 if form is None
                 else handle.in_c.packets(statement.sql, params, form)
-            )  # type: ignore[assignment]
+            )
             return found
         except apsw.Error, EngineError:
             return None
