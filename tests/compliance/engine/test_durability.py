@@ -11,6 +11,8 @@ import textwrap
 import threading
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
@@ -18,11 +20,12 @@ from types import SimpleNamespace
 import pytest
 
 from fauna.shard.data_directory import DataDirectory
+from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, waited
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.shard.sqlite.transactions import snapshots
-from tests.compliance.engine.actors import Actor, assert_idle, integrity, latest, make_tables, refused
+from tests.compliance.engine.actors import Actor, assert_idle, integrity, latest, make_tables, refused, scan
 from tests.compliance.engine.conftest import OpenShard
 from tests.compliance.engine.log_file import LogFile
 from tests.extent import extent
@@ -257,6 +260,30 @@ class TestCheckpoint:
             actor.commit()
             shard.file.catch_up()
         assert "cannot checkpoint the write-ahead log" in caplog.text
+
+    def test_overlapping_long_queries_let_the_log_start_over(self, open_shard: OpenShard, tmp_path: Path) -> None:
+        shard = open_shard(EngineSettings(checkpoint_pages=50, truncate_pages=200))
+        make_tables(shard)
+        stop = threading.Event()
+        endless = scan("WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT c1 FROM n CROSS JOIN t1")
+
+        def read(delay_s: float) -> None:
+            stop.wait(delay_s)
+            while not stop.is_set():
+                with closing(shard.query(endless, (), inline=False, watch=Watch())):
+                    stop.wait(0.4)
+
+        with ThreadPoolExecutor(2) as threads:
+            readers = [threads.submit(read, delay_s) for delay_s in (0, 0.2)]
+            try:
+                for number in until_started_over(tmp_path / "data" / "shard-0.db-wal", times=3):
+                    actor = Actor(shard, RC)
+                    actor.put(1, number)
+                    actor.commit()
+                    shard.file.catch_up()
+            finally:
+                stop.set()
+        assert [reader.result() for reader in readers] == [None, None]
 
     def test_old_snapshots_keep_no_log(self, open_shard: OpenShard, tmp_path: Path) -> None:
         """Their views are taken away, and opened again when they read."""

@@ -26,7 +26,7 @@ Invariants
     - After a failed sync all shards refuse writes until they are reopened.
 
 Known limits
-    - A running query, or a snapshot that is older than a DDL statement, keeps the WAL from restarting.
+    - A query that runs for over 5 s, or a snapshot that is older than a DDL statement, keeps the WAL from restarting.
     - Tables have an integer rowid. For tables with VIRTUAL columns, a transaction keeps the keys of all touched rows in
       memory.
     - Pruned space is reused, not returned to the file system.

@@ -25,6 +25,7 @@ class EngineSettings:
     unsealed          tables whose changes are in no block
     temporary_from    the lowest number in the name of a temporary table; those tables are not sealed either
     checkpoint_pages  the growth of the WAL after which it is copied into the file and restarted
+    truncate_pages    the size to which a restarted WAL is cut
     sealer_rows_max, sealer_bytes_max   the changes kept in memory for a transaction's block; more go to a file
     """
 

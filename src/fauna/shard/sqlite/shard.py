@@ -109,6 +109,7 @@ class SqliteShard:
     exclusive      the transaction that writes its file, if any
     counters       the stored AUTO_INCREMENT counters as of the latest logged commit, where they are known
     has_offloaded  worker threads in C may be reading the file, so it must have a commit before that is acknowledged
+    draining       held while the WAL waits for the running long queries to end
     is_image_old   the image should be rebased when that is cheap
     """
 
@@ -138,6 +139,7 @@ class SqliteShard:
         self.engine = engine = engine or Engine(directory.path, HybridClock())
         checkpointing = open_connection(self.path, lambda connection: None, self.settings, writer=True)
         self._checkpointer = WalCheckpointer(checkpointing, self, WalPreallocator(Path(f"{self.path}-wal")))
+        self.draining = self._checkpointer.draining
         self._committed: Handle | None = None
         sealer = Sealer(writer, number, engine.clock, self.settings, self._read_committed) if self.settings.chain else None
         self.file = ShardFile(self, writer, self._checkpointer, sealer)

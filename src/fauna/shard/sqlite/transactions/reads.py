@@ -30,6 +30,7 @@ from fauna.shard.sqlite.transactions.changes import Change
 from fauna.shard.sqlite.transactions.locks import Table
 from fauna.shard.sqlite.transactions.snapshots import Snapshot
 from fauna.shard.sqlite.transactions.views import View
+from fauna.shard.sqlite.writer import take
 from fauna.shard.statement_thread import this_thread
 from fauna.sqltypes import MustMove
 
@@ -207,6 +208,10 @@ class Reads:
         inline: bool,
     ) -> Source:  # fmt: skip
         shard, file = self._shard, self._shard.file
+        if not inline and watch is not None and shard.draining.locked():
+            if not (reader is not None and reader.footprints or self._image.depth):  # no writer waits for it
+                take(shard.draining, watch, False)
+                shard.draining.release()
         tables = [shard.table(name) for name in (list(self._tables) if names is None else names)]
         has_own = reader is not None and any(map(reader.has_changed, tables))
         if reader is not None and reader.has_passed:

@@ -4,6 +4,9 @@ A checkpoint cannot pass the state under a private view, so the current image is
 nor block, but under constant commits they never copy the whole log. The thread therefore also holds the file still, closes the
 views, gives readers a moment to leave the log, and restarts it. Commits go on meanwhile, into the commit log.
 
+Long queries that overlap would never leave that moment. If one is in the way, new ones therefore wait for the running ones.
+After `_QUERIES_END_S` they go on, and the log may double before they wait again.
+
 SQLite syncs the file only when a checkpoint has copied the whole log. That takes 50 ms for thousands of pages, so the file is
 synced beforehand.
 """
@@ -12,6 +15,7 @@ from __future__ import annotations
 
 import logging
 import threading
+import time
 from typing import TYPE_CHECKING, Final
 
 import apsw
@@ -26,6 +30,8 @@ if TYPE_CHECKING:
 _LOG: Final = logging.getLogger(__name__)
 # How long readers are waited for, with the file held still, when the log has grown large.
 _READERS_LEAVE_MS: Final = 100
+_QUERIES_END_S: Final = 5.0
+_POLL_S: Final = 0.05
 # How often the file is synced before the log restarts. Each sync leaves less to do while the file is held still.
 _SYNCS_AHEAD: Final = 3
 # A commit of this many pages does not preallocate, because others are already waiting for it.
@@ -44,6 +50,8 @@ class WalCheckpointer:
         self._settings = settings
         self._wanted = threading.Event()
         self._stopping = False
+        self.draining = threading.Lock()  # held while new long queries must wait
+        self._drained_from = 0  # the size of the log from which they do
         self._pages = 0
         self._done_pages = 0
         self._moved_pages = 0  # log pages copied by the last checkpoint
@@ -60,6 +68,7 @@ class WalCheckpointer:
         """Record that the log has `pages` pages after a commit."""
         if pages < self._pages:  # the log has restarted
             self._done_pages = self._moved_pages = 0
+            self._drained_from = 0
         few = pages - self._pages < _PAGES_MANY
         self._pages = pages
         if few and pages >= self._room.pages:
@@ -89,32 +98,60 @@ class WalCheckpointer:
         self._room.close()
 
     def _run(self) -> None:
-        while True:
-            self._wanted.wait()
-            self._wanted.clear()
-            if self._stopping:
-                return
+        self._wanted.wait()
+        while not self._stopping:
             try:
                 self._move()
             except Exception:  # noqa: BLE001 (logged: without this thread the log would fill the disk)
                 _LOG.exception("cannot checkpoint the write-ahead log into the database file")
+            self._done_pages = self._pages  # what has arrived meanwhile needs no round of its own
+            self._wanted.clear()
+            if not self._stopping:
+                self._wanted.wait()
 
     def _move(self) -> None:
         if self._shard.engine.has_large_changes and self._pages < self._settings.truncate_pages * 3 // 4:
             return  # a rebase would redo them all
+        pages = self._pages
+        if self._copies_past(pages, _READERS_LEAVE_MS / 1000) or pages < self._drained_from:
+            self._restart()
+            return
+        with self.draining:
+            time.sleep(4 * _POLL_S)  # for the queries that have just got past it to begin
+            until_s = time.monotonic() + _QUERIES_END_S
+            while not (self._copies_past(self._pages, until_s - time.monotonic()) and self._restart()):
+                if time.monotonic() > until_s or self._stopping or self._group.failed:
+                    self._drained_from = 2 * self._pages
+                    return
+
+    def _copies_past(self, pages: int, within_s: float) -> bool:
+        """Return whether the queries that began before the log had more than these pages end in time."""
+        until_s = time.monotonic() + within_s
+        while self._copy() and self._moved_pages <= pages:
+            if time.monotonic() > until_s or self._stopping:
+                return False
+            time.sleep(_POLL_S)
+        return True
+
+    def _copy(self) -> bool:
+        """Copy the pages that no running query needs, and return whether others are left."""
         with self._shard.without_views():
             pass
         self.checkpoint()
+        return self.pages_dirty > 0 and not self.failed
+
+    def _restart(self) -> bool:
+        """Return whether the next commit will begin the log again."""
         for _ in range(_SYNCS_AHEAD):
             if failed := native.library(self._connection).sync_database(self._connection):
                 self.failed = f"the file could not be synced: SQLite error {failed}"
                 self._group.fail(self.failed)
-                return
+                return False
             self.checkpoint()
         with self._shard.without_views() as is_closed, self._shard.lasting_reads.none():
             self._connection.set_busy_timeout(_READERS_LEAVE_MS if is_closed else 0)
             try:
-                self._checkpoint(apsw.SQLITE_CHECKPOINT_RESTART)
+                return self._checkpoint(apsw.SQLITE_CHECKPOINT_RESTART)
             finally:
                 self._connection.set_busy_timeout(0)
 
