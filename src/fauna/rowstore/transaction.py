@@ -64,6 +64,7 @@ class RemoteTransaction:
     """
 
     holds_lock = False
+    upserts = False
     lock_wait = None
     locks_count = 0
     slots = None
