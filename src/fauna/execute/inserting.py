@@ -583,11 +583,12 @@ class Inserter:
                 rows = [each[:-1] for each in rows]
             if not context.matched:
                 self._check_inserted(row, shards[0], written.last_rowid)
+            elif len(upsert.finds) > 1 + bool(self.numbering.generated):  # a rollback may bring back a row that comes first
+                self._await_keys(row, shards[0])
             kept = True
         except (EngineError, SqlError) as problem:
-            if depends_on_row(problem) and run.transaction.is_open and run.reserve_ids is None:
-                for _, lookup, key in self._keys(dict(zip(self.names, row, strict=False))):  # the row may be uncommitted
-                    run.transaction.writer(shards[0]).finds(Lookup(lookup.sql, lookup.search), key, inline=run.inline)
+            if depends_on_row(problem) and run.transaction.is_open:
+                self._await_keys(row, shards[0])  # the row may be uncommitted
             raise
         finally:
             if nested:
@@ -602,6 +603,13 @@ class Inserter:
             return
         counts.affected += 1
         self.numbering.inserted()
+
+    def _await_keys(self, row: Sequence[Stored], shard: int) -> None:
+        """Wait for uncommitted changes to an upsert's keys, up to the first key that a row has."""
+        run = self.run
+        for _, lookup, key in self._keys(dict(zip(self.names, row, strict=False))) if run.reserve_ids is None else ():
+            if run.transaction.writer(shard).finds(Lookup(lookup.sql, lookup.search), key, inline=run.inline):
+                return
 
     def _count_update(self, changed: int | None) -> None:
         """Count one upsert update.  changed: None if IGNORE has skipped it."""

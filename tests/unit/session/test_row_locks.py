@@ -115,3 +115,16 @@ def test_a_large_update_waits_for_the_rows_of_its_subquery(story):
         bob: UPDATE large SET n = (SELECT MAX(id) FROM p) => 1205
         ann: ROLLBACK
     """)
+
+
+def test_an_upsert_waits_for_a_deleted_row_that_it_would_update_first(story):
+    story.tell("""
+        ann: ROLLBACK
+        DELETE FROM t
+        INSERT INTO t (id, u) VALUES (1, 1), (2, 2)
+        ann: BEGIN
+        ann: DELETE FROM t WHERE id = 1
+        bob: INSERT INTO t (id, u) VALUES (1, 2) ON DUPLICATE KEY UPDATE n = 5 => 1205
+        ann: ROLLBACK
+        SELECT COUNT(n) FROM t => [(0,)]
+    """)
