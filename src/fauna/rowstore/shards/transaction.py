@@ -48,6 +48,7 @@ class ShardedTransaction:
     holds_lock = False
     lock_wait = None
     locks_count = 0
+    upserts = False
     slots = None
 
     def __init__(self, store: ShardConnections, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> None:
