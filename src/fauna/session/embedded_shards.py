@@ -191,11 +191,14 @@ class EmbeddedShards:
 
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
         plan, transaction = plans[0][0], cast(Any, run.transaction)
+        write = triggered_inserting.insert if plan.triggered else inserting.insert
+        if self._session.remote is not None:  # a query node writes through this class too
+            return write(run, plans, tail)
         if plan.selected is not None:
             self._choose_source_locks(plan)
         outer, transaction.upserts = transaction.upserts, plan.upsert is not None or plan.replacement is not None
         try:
-            return (triggered_inserting.insert if plan.triggered else inserting.insert)(run, plans, tail)
+            return write(run, plans, tail)
         finally:
             transaction.upserts = outer
 
@@ -212,7 +215,7 @@ class EmbeddedShards:
 
     def _choose_source_locks(self, plan: InsertPlan | ChangePlan) -> None:
         transactions = self._session.transactions
-        if not transactions.within:
+        if not transactions.within and self._session.remote is None:
             self._session.statement.lax_sources = has_lax_sources(plan) and not transactions.guards_reads
 
 
