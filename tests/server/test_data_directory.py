@@ -367,10 +367,9 @@ def test_a_transaction_that_is_lost_says_so(small_disk: Path) -> None:
             cursor.execute("BEGIN")
             cursor.execute("UPDATE t SET v = CONCAT('b', v) WHERE id > 3")
             fill(small_disk)
-            with pytest.raises(pymysql.MySQLError) as caught:
-                cursor.execute("UPDATE t SET v = CONCAT(v, REPEAT('z', 900000))")
+            cursor.execute("UPDATE t SET v = CONCAT(v, REPEAT('z', 900000))")  # it spills to the temporary directory
+            with pytest.raises(pymysql.MySQLError, match="1021.*rolled back"):
+                cursor.execute("COMMIT")
             (small_disk / "ballast").unlink()
             cursor.execute("SELECT @@in_transaction, SUM(v LIKE 'b%') FROM t")
-            [(in_transaction, changed)] = cursor.fetchall()
-            assert caught.value.args[0] == 1021
-            assert ("whole transaction" in caught.value.args[1], in_transaction, changed) in ((True, 0, 0), (False, 1, 57))
+            assert cursor.fetchone() == (0, 0)

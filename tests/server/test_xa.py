@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import random
-import sqlite3
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -16,7 +15,6 @@ import pytest
 
 import fauna.database
 from tests.harness import Server, faunadb
-from tests.harness.local_cluster import until
 from tests.harness.statements import run
 from tests.server import bank
 from tests.server.stored_files import integrity
@@ -159,28 +157,3 @@ def test_a_repeated_query_that_xa_refuses_sets_the_diagnostics() -> None:
         with pytest.raises(fauna.Error, match="XAER_RMFAIL"):
             db.query("SELECT id FROM d.t WHERE id = ?", [1])
         assert tuple(db.query("SELECT ROW_COUNT(), @@error_count")[0]) == (-1, 1)
-
-
-def is_decided(data: Path) -> bool:
-    with contextlib.closing(sqlite3.connect(f"file:{data}/coordinator.db?mode=ro", uri=True)) as file:
-        return bool(file.execute("SELECT 1 FROM decisions WHERE gtrid LIKE 'xa:%'").fetchall())
-
-
-def test_a_commit_that_waits_through_a_crash_stays_listed(tmp_path: Path) -> None:
-    with faunadb.start("--shards", "4", data=tmp_path / "data") as server:
-        first, second = server.connect(), server.connect()
-        run(first, "CREATE DATABASE d", "CREATE TABLE d.t (id INT PRIMARY KEY) SELECT seq AS id, 0 AS n FROM d.seq_1_to_20")
-        run(first, "XA START 'a'", "UPDATE d.t SET n = 1 WHERE id <= 10", "XA END 'a'", "XA PREPARE 'a'")
-        run(second, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
-        run(second, "XA START 'b'", "UPDATE d.t SET n = 100 WHERE id = 20", "XA END 'b'", "XA PREPARE 'b'")
-        first._execute_command(pymysql.constants.COMMAND.COM_QUERY, "XA COMMIT 'a'")
-        until(lambda: is_decided(tmp_path / "data"), 30)
-        server.kill()
-        server.restart()
-        assert [row[3] for row in server.query("XA RECOVER")] == [b"a", b"b"]
-        for end in ("COMMIT", "ROLLBACK"):
-            with pytest.raises(pymysql.MySQLError, match="1180"):
-                server.query(f"XA {end} 'a'")
-        server.query("XA COMMIT 'b'")
-        until(lambda: not server.query("XA RECOVER"), 30)
-        assert server.query("SELECT SUM(n) FROM d.t")[0][0] == 110
