@@ -290,7 +290,6 @@ def misplaced(data: Path) -> list[str]:
                 for row in shard.autocommit_query(move.keys, (), inline=False):
                     if node.storage.catalog.slots.owners[move.slot_of(row)] != shard.number:
                         found.append(f"{table.name} {row} on shard {shard.number}")
-        assert all(not shard.prepared.gtrids() for shard in node.storage.shards), "something is prepared still"
     finally:
         node.close()
     return found

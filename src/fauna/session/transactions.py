@@ -233,6 +233,8 @@ class Transactions:
             level = self.next.level if alone else isolation  # it decides about a single statement's locks on gaps and sources
             transaction = cast(Transaction, self.remote.begin(level, self._lock_wait_timeout_s(), alone=alone))
         else:
+            if isolation > REPEATABLE_READ and self._storage.is_copy:  # beside one writer, a snapshot is serializable
+                isolation = REPEATABLE_READ
             terms = TransactionOptions(
                 isolation, False, self._lock_wait_timeout_s(), self._watch, alone, self._user, self._checks
             )

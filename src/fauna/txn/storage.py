@@ -39,6 +39,7 @@ class Storage:
     readings   the system times of commits that are dated ahead of the clock; None on a follower
     moves_rest_until_s  until then no slots move, so that a statement which a move has outdated can finish
     read_only  True on a follower, whose shards only the applier writes
+    is_copy    True on a follower and on a ledger, whose one writer does not wait for the locks of clients
     """
 
     def __init__(
@@ -53,7 +54,7 @@ class Storage:
         self.engine: Final = engine
         self.clock: Final = engine.clock
         self.growth: Final = growth
-        self.read_only = read_only
+        self.read_only = self.is_copy = read_only
         self.catalogs: Final = native.generation()
         self.moves_rest_until_s = 0.0
         self._changing = threading.Lock()

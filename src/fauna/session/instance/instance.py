@@ -123,6 +123,7 @@ class Instance:
             wanted=settings.shards, chain=settings.chain, read_only=follows,
         )  # fmt: skip
         storage = self.storage
+        storage.is_copy = follows or is_ledger
         try:
             if not follows:  # a follower gets them from its source
                 self.secrets.must_exist(storage.catalog)
@@ -187,7 +188,7 @@ class Instance:
         """Permanently open a ledger for writes. Nothing may apply the binlog any more."""
         self.storage.shards[0].sync()
         ledger_mark.unmark_ledger(self.storage.directory.path)
-        self.is_ledger = False
+        self.is_ledger = self.storage.is_copy = False
         self.variables.set("read_only", False)
         self.event_runs.changed()
 
