@@ -163,3 +163,15 @@ def test_interleavings_of_large_transactions():
 @pytest.mark.parametrize("shards", [1, 4])
 def test_interleavings_with_new_seeds(shards):
     assert interleavings.check(random.randrange(1 << 32), shards, 20_000)["waits"]
+
+
+@pytest.mark.parametrize("columns", ["id DATE PRIMARY KEY, u INT UNIQUE", "id DATE, u INT UNIQUE", "id DATE PRIMARY KEY, u INT"])
+@pytest.mark.parametrize("later", ["DO 0", "ALTER TABLE day ADD UNIQUE (n)"])
+def test_a_row_whose_unique_value_has_changed_is_still_stale(tested, columns, later):
+    with conflicts.clients(tested, snapshot_isolation=True) as found:
+        for sql in (f"CREATE TABLE day ({columns}, n INT NOT NULL)", later, "INSERT INTO day VALUES ('2024-02-01', 1, 1)"):
+            found["b"].query(sql)
+        found["a"].begin()
+        found["a"].cursor().execute("SELECT * FROM day")
+        found["b"].query("UPDATE day SET u = 2, n = 2")
+        assert conflicts.answer(found["a"], "UPDATE day SET n = 3") == "ERROR 1213"

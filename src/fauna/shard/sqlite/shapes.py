@@ -70,7 +70,8 @@ class Shape:
     rowid        the position of the column that is the rowid, or -1
     primary      the positions of the primary key of a table WITHOUT ROWID; otherwise empty
     reals        the positions of REAL columns that have a default
-    unique_keys  the keys besides the rowid, with the primary key first; None if one cannot be computed from a stored row
+    unique_keys  the keys besides the rowid; None if one cannot be computed from a stored row
+    row_key      the one of them that InnoDB would take as the primary key, or None
     key_columns  picks the values on which the unique keys depend
     """
 
@@ -83,6 +84,7 @@ class Shape:
     primary: tuple[int, ...]
     reals: tuple[int, ...]
     unique_keys: tuple[KeyOf, ...] | None
+    row_key: KeyOf | None
     key_columns: Callable[[Row], Any]
 
     @property
@@ -105,25 +107,28 @@ def read_shape(connection: apsw.Connection, table: str, equal_key: EqualKey = bi
     positions = {column.name: at for at, column in enumerate(stored)}
     rowid = positions[found.rowid] if found.rowid and not without_rowid else -1
     keys = _unique_keys(connection, table, [positions.get(column.name, -1) for column in found.columns], positions)
+    keys_of = [comparable(at, collations, equal_key, lengths) for at, collations, lengths in keys or ()]
+    metadata = [connection.column_metadata("main", table, column.name) for column in stored]
     return Shape(
         table,
         tuple(positions),
         positions | ({"_rowid_": rowid} if rowid >= 0 else {}),
-        tuple([connection.column_metadata("main", table, column.name)[1] for column in stored]),
+        tuple([each[1] for each in metadata]),
         frozenset([at for at, column in enumerate(stored) if column.computed]),
         rowid,
         tuple([positions[name] for name in found.key]) if without_rowid else (),
         tuple([at for at, column in enumerate(stored) if column.declared == "REAL" and column.default]),
-        None if keys is None else tuple([comparable(at, collations, equal_key, lengths) for at, collations, lengths in keys]),
+        None if keys is None else tuple(keys_of),
+        next((key_of for key_of, key in zip(keys_of, keys or (), strict=True) if all(metadata[at][2] for at in key[0])), None),
         tuple if keys is None else values_at(sorted({at for key in keys for at in key[0]})),
     )
 
 
 def _unique_keys(connection: apsw.Connection, table: str, stored_at: list[int], positions: dict[str, int]) -> list[Any] | None:
-    """Return the positions, collations and prefix lengths of each unique index, in the order of their creation."""
+    """Return the positions, collations and prefix lengths of each unique index, the latest first, which is the primary key."""
     keys = []
     indexes: list[Any] = connection.execute(f'PRAGMA index_list("{table}")').fetchall()
-    for _, name, _, _, is_partial in reversed([index for index in indexes if index[2]]):
+    for _, name, _, _, is_partial in [index for index in indexes if index[2]]:
         parts: list[Any] = [part for part in connection.execute(f'PRAGMA index_xinfo("{name}")') if part[5]]
         prefixes = []
         if expressions := sum([part[1] == _EXPRESSION for part in parts]):

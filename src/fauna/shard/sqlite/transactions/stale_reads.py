@@ -59,6 +59,10 @@ class _Versions:
                     known = first.setdefault(name := identity(table, key, old), (position, old, footprint.table))
                     if known[0] == position and known[2] is not footprint.table and (known[1] is None or footprint.table is table):
                         first[name] = position, old, footprint.table  # it has moved between shards, or has copies on all
+                    if name != key:  # the rowid survives a change of the key
+                        first.setdefault(key, (position, old, footprint.table))
+                if old is None and new is not None:
+                    first.setdefault(key, (position, None, footprint.table))
                 if new is not None:
                     first.setdefault(identity(table, key, new), (position, None, footprint.table))
 
@@ -66,9 +70,7 @@ class _Versions:
 def identity(table: Table, key: Hashable, row: Row) -> Hashable:
     """Return what names a row for a client: its primary key, which a REPLACE keeps although the hidden rowid changes."""
     shape = table.shape
-    if shape.unique_keys and shape.has_hidden_rowid and None not in (primary := shape.unique_keys[0](row)):
-        return primary
-    return key
+    return shape.row_key(row) if shape.row_key is not None and shape.has_hidden_rowid else key
 
 
 class StaleReads:
@@ -118,6 +120,8 @@ class StaleReads:
         if row is None or (first := versions.first.get(identity(table, key, row))) is None:
             return False
         _, seen, home = first
+        if seen is None and (by_rowid := versions.first.get(key)) is not None:
+            _, seen, home = by_rowid
         if seen is None and not upserts:
             return False
         if seen is not None and home is not table:  # its later reads would find the row on both shards
