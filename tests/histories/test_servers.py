@@ -19,7 +19,7 @@ from tests.harness import Server, faunadb
 from tests.histories.checker import anomalies
 from tests.histories.clients import Layout, RowLists, TextLists, Workload
 from tests.histories.generator import Shape
-from tests.histories.history import Outcome, Transaction, save
+from tests.histories.history import Append, Outcome, Transaction, save
 
 pytestmark = pytest.mark.configurations("server")
 
@@ -80,11 +80,13 @@ def test_serializable(server: Server, layout: Layout, count: int, tmp_path: Path
 @SHORT
 def test_repeatable_read(server: Server, layout: Layout, count: int, tmp_path: Path) -> None:
     """As in InnoDB, reads see a snapshot and writes the latest rows. But no write replaces a value after a stale read of it."""
-    kinds = set(_record(server, layout, "REPEATABLE READ", count, tmp_path).kinds)
+    recorded = _record(server, layout, "REPEATABLE READ", count, tmp_path)
+    kinds, at_the_end = set(recorded.kinds), {(op.key, value) for op in recorded.history[-1].ops for value in op.seen}
+    assert {(op.key, op.value) for each in recorded.committed() for op in each.ops if isinstance(op, Append)} == at_the_end
     if isinstance(layout, RowLists):  # an own row follows the latest one, whose predecessors the snapshot may lack
         assert not kinds & NEVER - {"incompatible order"}
     else:
-        assert not kinds & {*NEVER, "lost update"}
+        assert not kinds & NEVER
 
 
 CROWDED = Shape(lists=3, ops_max=6)
