@@ -50,7 +50,7 @@ def all_rows(*tests: Callable[[Row], bool]) -> Range:
 class Blocked(NamedTuple):
     """A lock that others have. `key` is the row that the waiter should get when they are done; None if it only tries again.
 
-    Such a waiter sleeps on while the holder is open and the cause `lasts`. A needless try would hide it from deadlock detection."""
+    Such a waiter sleeps on while the holder is open and the cause `lasts`. A needless try could hide a deadlock."""
 
     table: Any  # None for a wait that concerns no table
     holders: Sequence[Any]

@@ -57,7 +57,11 @@ class _Versions:
             for _, key, old, new in footprint.changes:
                 if old is not None:
                     known = first.setdefault(name := identity(table, key, old), (position, old, footprint.table))
-                    if known[0] == position and known[2] is not footprint.table and (known[1] is None or footprint.table is table):
+                    if (
+                        known[0] == position
+                        and known[2] is not footprint.table
+                        and (known[1] is None or footprint.table is table)
+                    ):
                         first[name] = position, old, footprint.table  # it has moved between shards, or has copies on all
                     if name != key:  # the rowid survives a change of the key
                         first.setdefault(key, (position, old, footprint.table))
@@ -95,7 +99,9 @@ class StaleReads:
     def has_read(self, tables: Collection[str]) -> bool:
         return any(name in tables for statement, _ in list(self.reads) for name in statement.tables)
 
-    def refuses(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row, *, checks: bool, upserts: bool) -> bool:
+    def refuses(
+        self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row, *, checks: bool, upserts: bool
+    ) -> bool:
         """Return whether a write of this row, which the transaction has locked but not changed before, is error 1213.
 
         Without `checks`, only a row that has moved to another shard since the snapshot is."""

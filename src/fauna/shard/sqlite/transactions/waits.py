@@ -109,7 +109,9 @@ class Waits:
                 continue
             if key is not None:
                 owner = wait.owner
-                holders = [each.owner for each in table.users.values() if each.owner is not owner and each.holds(key, shared=shared)]
+                holders = [
+                    each.owner for each in table.users.values() if each.owner is not owner and each.holds(key, shared=shared)
+                ]
                 if holders and self.victim(owner, blocked := Blocked(table, holders, key, shared)) is None:
                     wait.blocked = blocked
                     holders[0].waiters.append(wait)
