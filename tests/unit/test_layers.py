@@ -96,6 +96,8 @@ ENGINE = "shard.sqlite"
 MAY_IMPORT_IT = {
     "shard.sqlite": "it is the engine",
     "execute.engine": "opens it, with the functions and collations of ours that SQLite calls back",
+    "txn.storage": "owns the transaction engine of the open shards",
+    "txn.xids": "keeps its prepared transactions",
     "backup": "copies its files, and rebuilds them",
     "upgrade.virtual_indexes": "rebuilds indexes in its files",
     "rekeying": "rewrites its files",

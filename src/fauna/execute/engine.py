@@ -33,6 +33,7 @@ from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import Callbacks, SqliteShard
 from fauna.shard.sqlite.stored_columns import StoredColumns
 from fauna.shard.sqlite.transactions.engine import Engine as Engine  # noqa: PLC0414 (exported)
+from fauna.shard.sqlite.transactions.transaction import Transaction as Transaction  # noqa: PLC0414 (exported)
 from fauna.shard.sqlite.without_tables import WithoutTables
 from fauna.sql.convert import register_conversions
 from fauna.sql.fulltext.callbacks import register_fulltext

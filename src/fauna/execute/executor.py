@@ -76,9 +76,6 @@ class Executor(Protocol):
     def lock(self, transaction: Transaction) -> None:
         """Begin a write, and check that its plan matches the catalog."""
 
-
-
-
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
         """Insert the rows of plans that differ in the shape of their rows alone; `tail` are the arguments of the rest of the
         statement (ON DUPLICATE KEY UPDATE, a SELECT)."""

@@ -14,8 +14,8 @@ from fauna.execute.engine import equal_key
 from fauna.execute.run import Probe, Run
 from fauna.plan.placement import CrossShardKey
 from fauna.shard.engine_errors import UniqueViolation
+from fauna.shard.searches import key_prefix
 from fauna.shard.shard import Lookup, MatchCheck, Params, Statements
-from fauna.shard.sqlite.shapes import key_prefix
 from fauna.sqltypes import Stored
 
 _Wanted = tuple[CrossShardKey, list[Stored], Hashable]

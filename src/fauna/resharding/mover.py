@@ -26,7 +26,7 @@ from fauna.catalog.schema import Table
 from fauna.catalog.slot_map import SLOTS, SlotMap
 from fauna.catalog.sqlite.store import save_statements
 from fauna.errors import FaunaError, SqlError, error
-from fauna.execute.engine import COMPILER
+from fauna.execute.engine import COMPILER, Transaction
 from fauna.execute.unique_keys import lock_key
 from fauna.ir.row_statements import ReadRows
 from fauna.plan.placement import CrossShardKey, RowsMove
@@ -36,7 +36,6 @@ from fauna.resharding.goal import Goal
 from fauna.resharding.new_shards import add_shards, may_have_shards
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.shard import READ_COMMITTED, TransactionOptions
-from fauna.shard.sqlite.transactions.transaction import Transaction
 from fauna.sql.distribute.place import rows_move, spread_keys, spread_tables
 from fauna.sqltypes import MustWait, Row
 from fauna.txn.storage import Storage

@@ -53,8 +53,6 @@ def may_have_shards(catalog: Catalog, shards: int) -> None:
     single_shard_triggers(catalog, catalog.with_slots(catalog.slots.grown(shards)))
 
 
-
-
 def add_shards(storage: Storage, shards: int, lock_wait_timeout_s: float) -> None:
     """Add shards, which own no slots, until there are `shards`.
 

@@ -48,8 +48,6 @@ class PacketQuery:
         self.sql = ""
 
 
-
-
 class Packets:
     """The encoded rows of a whole result: `count` packets, the first with the sequence id `sequence`."""
 

@@ -118,7 +118,6 @@ class Transaction(RemoteTransaction):
         self._always_locks_sources = False
         self._has_source_snapshot = False
 
-
     @property
     def unique_probes(self) -> UniqueProbes | None:
         """Return None, because a single server enforces every unique key itself."""
@@ -648,7 +647,6 @@ class RemoteStatements:
             raise
         return Written(count, 0)
 
-
     def execute_ddl(self, script: Sequence[tuple[str, Params]], tables: Iterable[str] = ()) -> None:
         """Run the script of DDL on temporary tables."""
         execution = _Execution(self.branch, "", _Locks(self.branch, LATEST))
@@ -702,10 +700,5 @@ class RemoteStatements:
     def lock_tables(self, tables: Collection[str], *, inline: bool = False) -> None:
         """Do nothing: on a cluster, a write takes no table locks."""
 
-
-
     def has_written_to(self, tables: Collection[str]) -> bool:
         return True
-
-
-

@@ -49,5 +49,6 @@ def _rowids(transaction: Transaction, check: MatchCheck) -> frozenset[int]:
     if check.chosen is not None:
         return check.chosen
     looking = replace(check, looks=True, also=())
-    with closing(transaction.writer(SINGLE_SHARD).lock_query(Lookup(check.sql, Search(check.table, frozenset())), check.params, match=looking, inline=False)) as rows:
+    lookup = Lookup(check.sql, Search(check.table, frozenset()))
+    with closing(transaction.writer(SINGLE_SHARD).lock_query(lookup, check.params, match=looking, inline=False)) as rows:
         return frozenset([row[0] for row in rows if isinstance(row[0], int)])

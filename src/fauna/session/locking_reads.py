@@ -55,8 +55,6 @@ def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) 
     return reading.lock_and_read(session, transaction, plan.statement, plan.distribution, args, locking)
 
 
-
-
 def _reads_latest(session: State, plan: QueryPlan) -> bool:
     """Tell whether a query reads the latest rows, and so does not fix the snapshot."""
     if plan.locking != INSIDE:

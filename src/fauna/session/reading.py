@@ -19,16 +19,13 @@ Args = Sequence[Stored]
 
 
 def read(
-    session: State, transaction: Transaction | None, statement: ShardStatement, distribution: Distribution | None, args: Args, inline: bool = False,
+    session: State, transaction: Transaction | None, statement: ShardStatement, distribution: Distribution | None, args: Args,
+    inline: bool = False,
 ) -> Rows:  # fmt: skip
     """Return the rows of a query; without a transaction, of the latest committed state.  With `inline`, it may raise MustMove."""
     shards = session.scope.slots.shards
     step = to_read(distribution, args, session.supply, shards, in_transaction=transaction is not None)
     return session.executor.read(transaction, step, statement, args, inline=inline)
-
-
-
-
 
 
 def read_past(session: State, statement: ShardStatement, distribution: Distribution | None, args: Args) -> Rows:
@@ -38,7 +35,8 @@ def read_past(session: State, statement: ShardStatement, distribution: Distribut
 
 
 def lock_and_read(
-    session: State, transaction: Transaction, statement: ShardStatement, distribution: Distribution | None, args: Args, locking: Locking,
+    session: State, transaction: Transaction, statement: ShardStatement, distribution: Distribution | None, args: Args,
+    locking: Locking,
 ) -> Rows:  # fmt: skip
     """Lock and return the rows of a query, at the latest state."""
     step = to_read(distribution, args, session.supply, session.scope.slots.shards, in_transaction=True)

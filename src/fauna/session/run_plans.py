@@ -444,8 +444,6 @@ def must_fit_event_loop(session: State, rows: int) -> None:
         raise MustMove
 
 
-
-
 def insert_context(session: State, plan: InsertPlan, *, many: bool) -> StatementContext:
     """Begin the statement context of an INSERT.  many: it is not a single row of VALUES."""
     context = session.new_context(storing=True)
@@ -455,8 +453,6 @@ def insert_context(session: State, plan: InsertPlan, *, many: bool) -> Statement
     for condition, *parts in plan.notes:
         context.warn(condition, *parts)
     return context
-
-
 
 
 def written(session: State, plan: Plan, run: Run, write: Callable[[Run], Counts]) -> Counts:
@@ -508,14 +504,6 @@ def change_context(session: State, plan: ChangePlan) -> StatementContext:
         context.strict = False
     context.null_fails = context.strict
     return context
-
-
-
-
-
-
-
-
 
 
 def run_of(session: State, transaction: Transaction, context: StatementContext) -> Run:

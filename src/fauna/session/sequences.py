@@ -222,13 +222,11 @@ class Sequences:
                 if isinstance(relation, Sequence):
                     yield relation
 
-
     def _chunk(self, number: int) -> int:
         return max(self.must_get(number).cache, RESERVED_MIN)
 
     def _after(self, number: int, start: int, count: int) -> int:
         return max(min(start + count * (self.must_get(number).increment or 1), INT64_MAX), -INT64_MAX)
-
 
     def _advance(self, number: int, writer: Statements, wanted: int) -> tuple[_Pool, int]:
         """Record a further reservation, and return the pool with its `sets`.  A pool takes precedence over the file.

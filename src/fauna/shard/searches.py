@@ -14,6 +14,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from fauna.sqltypes import Stored
+
 Params = Sequence[Any]
 """Stored values, and objects that only the engine's registered functions understand."""
 
@@ -79,3 +81,12 @@ class Search:
     probe: Probe | None = None
     bound: Bound | None = None
     skips: bool = False
+
+
+def key_prefix(value: Stored, length: int) -> Stored:
+    """Return the part of a value that a key on a prefix of that length holds; all of it for length 0."""
+    if not length:
+        return value
+    if isinstance(value, str):
+        return value[:length].partition("\0")[0]  # as SQLite's substr
+    return value[:length] if isinstance(value, bytes) else value

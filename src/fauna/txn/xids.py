@@ -7,13 +7,13 @@ session may.
 from __future__ import annotations
 
 import threading
-from collections.abc import Mapping
 from typing import Any, Final, cast
 
 from fauna.errors import error
 from fauna.parser.ast import Xid
 from fauna.shard.shard import Transaction
-from fauna.shard.sqlite.transactions.prepared import Prepared, prepare
+from fauna.shard.sqlite.transactions.engine import Engine
+from fauna.shard.sqlite.transactions.prepared import Prepared, find, prepare
 from fauna.sqltypes import Ticket
 from fauna.txn.xid import name_on_shards, read_name
 
@@ -37,11 +37,11 @@ class InUse:
 class Xids:
     """The XA registry. Its size is bounded by the connections and the prepared transactions, which hold row locks."""
 
-    def __init__(self, found: Mapping[str, Prepared]) -> None:
-        """Begin with the transactions that were prepared before the server started, by gtrid."""
+    def __init__(self, engine: Engine | None) -> None:
+        """Begin with the transactions that were prepared in this engine before the server started."""
         self._lock = threading.Lock()
         self._in_use: dict[tuple[bytes, bytes], InUse] = {}
-        for gtrid, held in found.items():
+        for gtrid, held in find(engine).items() if engine is not None else ():
             name = read_name(gtrid)
             assert name is not None
             self._in_use[name[0].key] = InUse(name[0], held)
@@ -53,9 +53,6 @@ class Xids:
                 raise error("XAER_DUPID")
             found = self._in_use[xid.key] = InUse(xid)
             return found
-
-
-
 
     def prepare(self, name: InUse, transaction: Transaction) -> None:
         """Make a transaction durable as a prepared one, or roll it back. This blocks."""
@@ -95,8 +92,6 @@ class Xids:
             found.is_free = False
             return found
 
-
-
     def forget(self, name: InUse) -> None:
         """Remove an xid from the registry."""
         with self._lock:
@@ -107,6 +102,3 @@ class Xids:
         """Return the xids that XA RECOVER lists."""
         with self._lock:
             return sorted((name.xid for name in self._in_use.values() if name.is_prepared), key=lambda xid: xid.key)
-
-
-

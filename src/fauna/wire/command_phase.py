@@ -72,9 +72,7 @@ class CommandPhase(Phase):
             bulk_operations=bool(capabilities & MARIADB_CLIENT_STMT_BULK_OPERATIONS),
         )  # fmt: skip
         self._simple = SimpleCommands(reply, charsets, self._texts)
-        self._used: dict[int, Callable[[bytes], None]] = {
-            protocol.COM_QUERY: self._texts.com_query, protocol.COM_QUIT: self._simple.com_quit
-        }  # fmt: skip
+        self._used: dict[int, Callable[[bytes], None]] = {}  # from `_function`, which a query node overrides
 
     def _function(self, command: int) -> Callable[[bytes], None]:
         """Return the handler of a command. Handlers are cached on first use, since a client uses few of them."""

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from decimal import ROUND_HALF_UP, Decimal, localcontext
 
 import pytest
+from fauna.sql.bind.queries.access import access_rules
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -13,7 +14,6 @@ from fauna import database
 from fauna.errors import SqlError
 from fauna.ir.expressions import Const
 from fauna.session.instance.instance import Instance
-from fauna.sql.bind.queries.access import access_rules
 from fauna.sqltypes import Kind
 from tests.unit.session.work import Meter
 from tests.unit.sql.bound import Bench

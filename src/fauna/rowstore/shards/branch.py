@@ -400,7 +400,6 @@ class BranchStatements(RemoteStatements):
             self.branch.whole.check_again(self.branch.shard, lookup.sql, params)
         return found
 
-
     def check_vacated(self, lookup: Planned, params: Params) -> None:
         """Read the snapshot with the own changes. `finds` has found no row, so any row there has been removed by others."""
         whole = self.branch.whole
@@ -413,7 +412,9 @@ class BranchStatements(RemoteStatements):
 
         The branch's own locking read would lock the gap of a missing value, and so deadlock with every writer that inserts on
         this shard and looks on the branch's. It is used only after a probe has met a row or a lock."""
-        return not self.are_free([(sql, params)]) and bool(self.lock_query(Lookup(sql), params, inline=False, shared=True).fetch(1))
+        return not self.are_free([(sql, params)]) and bool(
+            self.lock_query(Lookup(sql), params, inline=False, shared=True).fetch(1)
+        )
 
     def are_free(self, lookups: Sequence[tuple[str, Params]]) -> bool:
         """Probe for several values, in as few requests as their size allows."""

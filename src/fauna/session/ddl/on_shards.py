@@ -79,7 +79,11 @@ def _parents(before: Catalog, after: Catalog) -> set[str]:
 def _replaced(before: Catalog, after: Catalog) -> set[str]:
     """Return the physical tables that a transaction which has read them could not read again."""
     pairs = [(old, after.table_by_id(old.id)) for old in difference.lost_tables(before, after)]
-    return {old.physical for old, new in pairs if new is None or (old.schema, old.name, old.columns) != (new.schema, new.name, new.columns)}
+    return {
+        old.physical
+        for old, new in pairs
+        if new is None or (old.schema, old.name, old.columns) != (new.schema, new.name, new.columns)
+    }
 
 
 def _make_indexes(

@@ -87,7 +87,6 @@ class OnlineCreate(OnlineDdl[FilledShadow]):
         is_plain = is_plain and not insert.ignore and insert.replacement is None and insert.auto < 0
         return is_plain and not selected.has_effects
 
-
     def _start(self, plan: DdlPlan, insert: InsertPlan, selected: SelectedRows, transaction: Transaction) -> None:
         session, sources = self._session, set(selected.statement.tables)
         if not any(self._is_large(table, 1, transaction) for table in sources):

@@ -16,7 +16,6 @@ from fauna.plan.writing import DeletePlan, InsertPlan, UpdatePlan
 from fauna.result import Result
 from fauna.session import run_plans
 from fauna.shard.engine_errors import EngineError, NoSuchObject
-from fauna.shard.sqlite.transactions.states import OPEN
 from fauna.sqltypes import INTEGERS, Stored
 
 if TYPE_CHECKING:
@@ -29,11 +28,12 @@ def _writer(session: State, plan: QueryPlan | InsertPlan | UpdatePlan | DeletePl
     if (
         plan.requirements.held_by is not security.granted_privileges or security.audited or session.table_locks.active
         or session.remote is not None or storage.read_only or instance.is_ledger or instance.variables.values["read_only"]
-        or instance.statistics.bulk_rows and instance.statistics.is_behind() or session.watch.deadline_s or storage.gate is not None
+        or instance.statistics.bulk_rows and instance.statistics.is_behind() or session.watch.deadline_s
+        or storage.gate is not None
     ):  # fmt: skip
         return None
     transaction: Any = transactions.current
-    if transaction is not None and transactions.explicit and transaction.state is OPEN and not transactions.is_xa:
+    if transaction is not None and transactions.explicit and transaction.is_open and not transactions.is_xa:
         if transactions.read_only:
             return None
         transaction.lock_wait_timeout_s = session.variables.values["innodb_lock_wait_timeout"]

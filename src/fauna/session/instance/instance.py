@@ -61,7 +61,6 @@ from fauna.settings import Settings
 from fauna.settings import variables as settings_variables
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.full_disk import report_full_disk
-from fauna.shard.sqlite.transactions import prepared
 from fauna.sql.runtime.collation import casefold_key
 from fauna.txn.commit_notifier import CommitNotifier
 from fauna.txn.history import Past
@@ -127,7 +126,7 @@ class Instance:
         try:
             if not follows:  # a follower gets them from its source
                 self.secrets.must_exist(storage.catalog)
-            self.xids = Xids({} if follows else prepared.find(engine))
+            self.xids = Xids(None if follows else engine)
         except BaseException:
             storage.close()
             self.secrets.close()

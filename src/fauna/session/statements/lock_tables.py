@@ -176,7 +176,9 @@ def _drain(session: State, wanted: Accesses, timeout_s: float) -> None:
     transaction = session.transactions.for_definition()
     transaction.lock_wait_timeout_s = timeout_s
     transaction.lock()
-    tables = [table.physical for table in storage.catalog.tables() if EVERYTHING in wanted or (table.schema, table.name) in wanted]
+    tables = [
+        table.physical for table in storage.catalog.tables() if EVERYTHING in wanted or (table.schema, table.name) in wanted
+    ]
     transaction.lock_tables(tables)
     transaction.redefined.update(tables)
     session.table_locks.grant(session.client.connection_id)

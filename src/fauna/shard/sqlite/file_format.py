@@ -31,7 +31,10 @@ def check_format(connection: apsw.Connection, path: Path) -> None:
         _check_version(connection, path)
         for statement in ENGINE_TABLES:
             connection.execute(statement)
-        connection.execute("INSERT INTO fauna_meta VALUES ('format', ?1) ON CONFLICT DO UPDATE SET value = ?1 WHERE value < ?1", (FORMAT_VERSION,))
+        connection.execute(
+            "INSERT INTO fauna_meta VALUES ('format', ?1) ON CONFLICT DO UPDATE SET value = ?1 WHERE value < ?1",
+            (FORMAT_VERSION,),
+        )
         connection.execute("COMMIT")
     except BaseException:
         if connection.in_transaction:

@@ -44,7 +44,6 @@ class ReadTransactions:
         if self._pool.ends_reading:  # checked last: `none` may begin in another thread at any time
             handle.end_reading()
 
-
     def end(self) -> None:
         """End all idle read transactions. Those in use end by themselves at the next commit."""
         self._pool.end_reading()

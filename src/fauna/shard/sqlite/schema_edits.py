@@ -10,7 +10,6 @@ from typing import Final
 import apsw
 
 _GENERATED: Final = " GENERATED ALWAYS AS ("
-_DEPENDENTS: Final = "SELECT group_concat(sql) FROM sqlite_schema WHERE tbl_name = ? AND type <> 'table'"
 _STORED: Final = " STORED"
 _TOKEN: Final = r"""'[^']*'|"[^"]*"| GENERATED ALWAYS AS \(|[(),]"""
 

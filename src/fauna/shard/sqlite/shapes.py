@@ -11,6 +11,7 @@ from typing import Any, Final
 import apsw
 
 from fauna.shard.engine_errors import NoSuchObject
+from fauna.shard.searches import key_prefix
 from fauna.shard.sqlite.columns import is_without_rowid, read_columns
 from fauna.sqltypes import Row, Stored
 
@@ -26,15 +27,6 @@ _PREFIX: Final = re.compile(r"substr\((\w+), 1, (\d+)\)", re.ASCII)
 def binary_equal_key(collation: str, text: str) -> Stored:
     """Return the equality key for an engine whose only collation is SQLite's BINARY."""
     return text
-
-
-def key_prefix(value: Stored, length: int) -> Stored:
-    """Return the part of a value that a key on a prefix of that length holds; all of it for length 0."""
-    if not length:
-        return value
-    if isinstance(value, str):
-        return value[:length].partition("\0")[0]  # as SQLite's substr
-    return value[:length] if isinstance(value, bytes) else value
 
 
 def values_at(positions: Sequence[int]) -> Callable[[Sequence[Any]], Any]:

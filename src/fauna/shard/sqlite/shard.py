@@ -201,7 +201,7 @@ class SqliteShard:
         try:
             handle.guard.start(None, inline=False)
             handle.execute("BEGIN; PRAGMA schema_version").fetchall()
-        except BaseException as failed:
+        except BaseException as failed:  # noqa: BLE001 (it is raised again, translated)
             self.end_reading(handle)
             raise translate(failed) if isinstance(failed, apsw.Error) else failed from None
         return handle

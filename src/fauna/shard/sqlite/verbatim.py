@@ -6,13 +6,10 @@ from typing import Final
 
 import apsw
 
+from fauna.shard.sqlite.schema_edits import without_expressions, writable_schema
 from fauna.upgrade.virtual_indexes import indexes_on_virtual_columns, without_uniqueness
 
-_GENERATED: Final = " GENERATED ALWAYS AS ("
 _DEPENDENTS: Final = "SELECT group_concat(sql) FROM sqlite_schema WHERE tbl_name = ? AND type <> 'table'"
-_STORED: Final = " STORED"
-_TOKEN: Final = r"""'[^']*'|"[^"]*"| GENERATED ALWAYS AS \(|[(),]"""
-from fauna.shard.sqlite.schema_edits import without_expressions, writable_schema
 
 
 class Verbatim:

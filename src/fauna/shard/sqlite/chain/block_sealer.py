@@ -48,11 +48,6 @@ _INSERT_TRANSACTION: Final = "INSERT INTO fauna_transactions VALUES (?1, ?2)"
 _HEAD: Final = "SELECT header FROM fauna_blocks ORDER BY height DESC LIMIT 1"
 
 
-
-
-
-
-
 class Sealer:
     """The block writer of a shard. It seals exclusive transactions, on the file's connection.
 
@@ -158,7 +153,6 @@ class Sealer:
         if frontier.size or stamp.shards:
             self._put(stamp, frontier.root(), frontier.size, payload, defines)
 
-
     def _seal_small(self, stamp: Stamp, changes: list[bytes], defines: bool) -> None:
         parts: list[bytes] = []
         if len(changes) == 1:
@@ -200,12 +194,9 @@ class Sealer:
             self._execute(_INSERT_TRANSACTION, (gtrid, height))
         self._sealing_hash, self._sealing_height, self._sealing_time_us, self._sealing_schema = found, height, time_us, schema
 
-
     def _genesis(self) -> bytes:
         rows = self._execute("SELECT value FROM fauna_meta WHERE key = 'database'").fetchall()
         return genesis(str(rows[0][0]) if rows else "", self._number)
-
-
 
     def committed(self) -> None:
         """Record that the transaction has committed."""

@@ -85,10 +85,6 @@ def netted(images: Sequence[Image], tables: SealedTables, to_read: RowsToRead) -
     return changes, defines
 
 
-
-
-
-
 def _flushed(net: dict[tuple[str, int], tuple[int, bytes, bytes]], tables: SealedTables) -> list[bytes]:
     changes: list[bytes] = []
     for (table, key), (kind, before, after) in net.items():

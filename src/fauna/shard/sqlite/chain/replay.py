@@ -203,8 +203,6 @@ class Applying:
         self._tables.clear()
         self._verbatim = Verbatim(self._connection)
 
-
-
     def _in_any_order(self, changes: Changes) -> None:
         """Apply the changes in order, and if that fails, undo them and remove the old rows first.
 
@@ -277,7 +275,6 @@ class Applying:
                 self._verbatim.edit(name)
             table = self._tables[name] = _Table(self._connection, name)
         return table
-
 
 
 class _Misfit(Exception):

@@ -55,14 +55,11 @@ class SealedTables:
         name = self.names[table] = text(table) if self.settings.is_sealed(table) else b""
         return name
 
-
     def layout(self, table: str) -> RowLayout:
         layout = self._layouts.get(table)
         if layout is None:
             layout = self._layouts[table] = read_layout(self._execute, table)
         return layout
-
-
 
     def layout_in_hook(self, table: str) -> RowLayout:
         """Return the `layout` from within the pre-update hook."""
@@ -71,7 +68,6 @@ class SealedTables:
             committed = self._committed()
             layout = self._layouts[table] = read_layout(committed.connection.execute, table)
         return layout
-
 
     def true_old(self, table: str, old: Any) -> Any:
         """Correct the hook's old values: for a row older than a REAL column, SQLite shows the default as written, even as an

@@ -26,7 +26,8 @@ def update_row(statement: r.UpdateRow) -> str:
     table, sets = statement.table, statement.sets
     tests = chained("OR", [differs(table, column, f"?{i + 2}") for i, column, _ in deciding(sets)])
     settings = assignments(table, {column.physical: f"?{i + 2}" for i, (column, _) in enumerate(sets)})
-    return f"UPDATE {table.physical} SET {settings} WHERE _rowid_ = ?1 AND (um({tests or '0'}) OR fauna_leave('{table.physical}', ?1))"
+    changes = f"(um({tests or '0'}) OR fauna_leave('{table.physical}', ?1))"
+    return f"UPDATE {table.physical} SET {settings} WHERE _rowid_ = ?1 AND {changes}"
 
 
 def set_values(statement: r.SetValues) -> str:

@@ -176,8 +176,8 @@ class Table:
     """
 
     __slots__ = (
-        "_keys", "_pickers", "changed", "children", "encoded_name", "freed_rowid", "is_logged", "is_sealed", "last_commit", "name",
-        "parents", "recent", "redefined_at", "shape", "shard", "users", "wanted_by",
+        "_keys", "_pickers", "changed", "children", "encoded_name", "freed_rowid", "is_logged", "is_sealed", "last_commit",
+        "name", "parents", "recent", "redefined_at", "shape", "shard", "users", "wanted_by",
     )  # fmt: skip
 
     def __init__(self, shard: SqliteShard, name: str) -> None:

@@ -51,10 +51,13 @@ def briefly[Found](handle: Handle, attempt: Callable[..., Found], *arguments: ob
     """Try a query without effects under the limits of the event loop. Return None, leaving no trace, if it is too long."""
     context = getattr(this_thread, "context", None)
     warnings = context.warnings_count if context is not None else 0
+    watch = handle.guard.watch
+    stats = watch.stats if watch is not None else None  # those of other shards
     try:
         return attempt(*arguments)
     except MustMove:
-        handle.guard.forget_stats()
+        if watch is not None:
+            watch.stats = stats
         if context is not None:
             context.discard_warnings(warnings)
         return None
@@ -279,7 +282,7 @@ class Reads:
                     assert reader is not None
                     changes = reader.changes.chunks(ready.get(table, 0), of=frozenset((table,)))
                     view.rows.apply(map(_replacing, _at_most(changes, limit)), forced=True)
-        except BaseException as failed:
+        except BaseException as failed:  # noqa: BLE001 (it is raised again, translated)
             view.start_over()
             if view.is_pinned and isinstance(failed, (apsw.SQLError, LookupError)):
                 raise error("TABLE_DEF_CHANGED") from None

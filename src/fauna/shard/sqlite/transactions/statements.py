@@ -134,6 +134,7 @@ class Statements:
 
     def has_few(self, match: MatchCheck, *, inline: bool) -> bool:
         def count() -> bool:
+            stats = self.branch.watch.stats if self.branch.watch is not None else None
             try:
                 attempt = partial(self._unlimited, match.sql, match.params, BATCH_ROWS + 1, inline=True)
                 rows = briefly(self._image.handle, attempt)
@@ -143,7 +144,7 @@ class Statements:
                 return True  # the write reports it
             finally:
                 if self.branch.watch is not None:
-                    self.branch.watch.stats = None
+                    self.branch.watch.stats = stats
             return rows is not None and len(rows) <= BATCH_ROWS
 
         return self._locked(inline, count)
@@ -394,7 +395,7 @@ class Statements:
                 self._lock_searches(searches, params, shared=False)
             self._take(capture)
             return written
-        except BaseException as failed:
+        except BaseException as failed:  # noqa: BLE001 (it is raised again, translated)
             if isinstance(failed, apsw.Error) and handle.attach_versions(failed):
                 return self.write(sql, params, reads=reads, inline=inline, renumbers=renumbers)
             transaction.fail(self._undone(failed, capture, mark, sql, params, searches, inline))
@@ -537,7 +538,7 @@ class Statements:
                 written = Written(len(batch), image.connection.last_insert_rowid())
                 self._take(capture)
                 return written
-            except BaseException as failed:
+            except BaseException as failed:  # noqa: BLE001 (it is raised again, translated)
                 transaction.changes.add(image.take_changes(capture))
                 transaction.undo(mark, forced=True)
                 if not isinstance(failed, apsw.ConstraintError):

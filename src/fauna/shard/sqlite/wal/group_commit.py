@@ -154,7 +154,6 @@ class GroupCommit:
 
     # -- all commits
 
-
     def sync(self) -> None:
         """Wait until all earlier commits are durable or their sync has failed."""
         self.wait(self._latest)

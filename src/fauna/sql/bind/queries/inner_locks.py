@@ -107,8 +107,6 @@ def are_all_locked(context: BindContext, query: BoundQuery) -> bool:
     return all(table.alias in locked for table, _ in mentions_of(query))
 
 
-
-
 def is_pure(context: BindContext) -> bool:
     """Return whether the statement's expressions can be evaluated again, with no effect beyond user variables."""
     return not (context.needed.hashes.any or context.needed.sequences or calls_have_effects(context))

@@ -17,8 +17,6 @@ def meets_triggers(table: Table, *events: RowEvent) -> bool:
     return any(trigger.event in events for trigger in table.triggers)
 
 
-
-
 def as_given(table: Table, column: Column, event: RowEvent) -> Column:
     """Return the column as BEFORE triggers see it: nullable, because NOT NULL is checked after them."""
     return replace(column, nullable=True) if of(table.triggers, "BEFORE", event) and not column.nullable else column
