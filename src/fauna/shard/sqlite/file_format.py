@@ -17,7 +17,7 @@ from fauna.sqltypes import INT64_MAX
 
 FORMAT_VERSION: Final = 3
 """The current format. Since format 2 commits are sealed; a file of format 1 has rows that are in no block. Since format 3 the
-latest commits may be only in the commit log. A file of format 2 needs no conversion, and gets the new number when it is opened."""
+latest commits may be only in the commit log. A file of format 2 needs no conversion; opening gives it the new number."""
 READABLE_VERSIONS: Final = (2, FORMAT_VERSION)
 CREATE_META: Final = "CREATE TABLE IF NOT EXISTS fauna_meta (key TEXT PRIMARY KEY, value ANY) STRICT, WITHOUT ROWID"
 ENGINE_TABLES: Final = (CREATE_META, prepared_records.CREATE, *block_sealer.CREATE)
