@@ -160,8 +160,8 @@ class Instance:
         self.checkpoints = Checkpoints(
             directory.path, storage.database, lambda: [shard.chain.for_proofs() for shard in storage.shards if settings.chain]
         )
-        self.table_locks = TableLocks(SystemClock())
-        self.sessions = Sessions()
+        self.table_locks: TableLocks = TableLocks(SystemClock())
+        self.sessions: Sessions = Sessions()
         self.sessions.counters.offloaded_count = lambda: storage.shards[0].count_offloaded
         self.event_runs = EventRuns()
         self.functions = ProgramFunctions()

@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager
 from itertools import islice
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import apsw
 
@@ -35,11 +35,10 @@ from fauna.shard.sqlite.chain.netting import encode_ddl
 from fauna.shard.sqlite.chain.sealed_tables import read_layout
 from fauna.shard.sqlite.connection import Handle, Mode
 from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.schema_edits import writable_schema
 from fauna.shard.sqlite.sorted_index import LISTED, SortedIndex
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.writer import ShardFile
 
 _LOG: Final = logging.getLogger(__name__)
 BATCH_S: Final = 0.02
@@ -63,9 +62,9 @@ _Rows = list[tuple[Any, ...]]
 class _Shadow:
     """The parts that all shadows share: batches on the write connection, the block's first changes, the cutover, the cleanup."""
 
-    def __init__(self, shard: SqliteShard, plan: ShadowPlan, terms: TransactionOptions) -> None:
+    def __init__(self, shard: ShardParts, plan: ShadowPlan, terms: TransactionOptions) -> None:
         self._shard = shard
-        self._writer = shard.file
+        self._writer: ShardFile = shard.file
         self._plan = plan
         self._terms = terms
         self._name = f"t{plan.id}"
@@ -192,7 +191,7 @@ class ShadowTable(_Shadow):
 
     def __init__(
         self,
-        shard: SqliteShard,
+        shard: ShardParts,
         plan: ShadowPlan,
         terms: TransactionOptions,
         has_warned: Callable[[], bool],

@@ -11,15 +11,13 @@ import json
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import closing
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from fauna.shard.interrupt import Watch
 from fauna.shard.shadow import ShadowIndex
 from fauna.shard.shard import Params
 from fauna.shard.spool import Spool
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.parts import ShardParts
 
 LISTED: Final = "rowid IN (SELECT value FROM json_each(?1))"
 _SORT_POLL_S: Final = 0.02
@@ -28,7 +26,7 @@ _SORT_POLL_S: Final = 0.02
 class SortedIndex:
     """One index of the shadow `table`, whose rows must not change from the first `is_sorted` until the index is attached."""
 
-    def __init__(self, shard: SqliteShard, table: str, index: ShadowIndex) -> None:
+    def __init__(self, shard: ShardParts, table: str, index: ShadowIndex) -> None:
         self._shard = shard
         self._table = table
         self._index = index

@@ -11,17 +11,15 @@ import contextlib
 import struct
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import apsw
 
 from fauna.shard.interrupt import Watch
 from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.writer import Statement
 from fauna.shard.statistics import DominantValue, IndexStatistics, TableStatistics
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
 
 _COUNTED_ROWS: Final = 200_000  # a larger table's rows are estimated
 _COUNTED_EQUALS: Final = 2_000  # a more frequent value's rows are estimated
@@ -40,7 +38,7 @@ _EXISTS: Final = "SELECT 1 FROM pragma_table_info(?1) LIMIT 1"
 class SqliteStatistics:
     """The SQLite implementation of `shard.statistics.Statistics`."""
 
-    def __init__(self, shard: SqliteShard) -> None:
+    def __init__(self, shard: ShardParts) -> None:
         self._shard = shard
 
     def changed_rows(self) -> dict[str, int]:

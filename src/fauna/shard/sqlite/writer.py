@@ -14,7 +14,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import apsw
 
@@ -28,15 +28,12 @@ from fauna.shard.sqlite.chain.block_sealer import Sealer
 from fauna.shard.sqlite.connection import Handle, Mode, has_large
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import is_index, silence_triggers
+from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.reader_pool import AnyRows, StreamRows, run_streamed
 from fauna.shard.sqlite.row_writer import RowWriter
 from fauna.shard.sqlite.wal.checkpoint import WalCheckpointer
 from fauna.shard.stamp import Stamp
 from fauna.sqltypes import MustMove
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
-    from fauna.shard.sqlite.transactions.commits import Commit
 
 _LOG: Final = logging.getLogger(__name__)
 MOMENT_S: Final = 0.02
@@ -73,7 +70,7 @@ class ShardFile:
     prebuilt     stands in for DDL statements; see shadow_table.py
     """
 
-    def __init__(self, shard: SqliteShard, handle: Handle, checkpointer: WalCheckpointer, sealer: Sealer | None) -> None:
+    def __init__(self, shard: ShardParts, handle: Handle, checkpointer: WalCheckpointer, sealer: Sealer | None) -> None:
         self._shard = shard
         self.handle = handle
         self._connection = handle.connection
@@ -82,7 +79,7 @@ class ShardFile:
         self.rows = RowWriter(handle)
         self.lock, self.showing = threading.Lock(), threading.Lock()
         self._holder = 0  # the thread that has the lock for the engine's own work
-        self.backlog: deque[Commit] = deque()
+        self.backlog: deque[Any] = deque()
         self.applied = self.commits = self.version = 0
         self.log_number = int(self._connection.execute(READ_LOG_NUMBER).get or 0)
         self.height = sealer.height if sealer is not None else 0

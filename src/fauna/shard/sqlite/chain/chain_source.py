@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 import apsw
 
 from fauna.chain.encoding import Malformed, block_hash
 from fauna.chain.merkle import SUBTREE_LEVEL, node_hash, root_of
 from fauna.shard.sqlite.chain.blocks import BlockReader
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.parts import ShardParts
 
 
 class SqliteChain:
@@ -21,7 +18,7 @@ class SqliteChain:
     The cache only speeds up proofs, whose roots are checked against checkpoints.
     """
 
-    def __init__(self, shard: SqliteShard) -> None:
+    def __init__(self, shard: ShardParts) -> None:
         self._shard = shard
 
     @property
@@ -52,7 +49,7 @@ class SqliteChain:
             return _hashes(connection, self.shard, first, last)
 
     def subtree(self, level: int, index: int) -> bytes:
-        kept = self._shard.past.versions.subtree(level, index)
+        kept: bytes | None = self._shard.past.versions.subtree(level, index)
         if kept is not None:
             return kept
         if level == SUBTREE_LEVEL:

@@ -22,7 +22,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from hashlib import sha256
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import apsw
 
@@ -30,10 +30,8 @@ from fauna.chain.encoding import DELETE, INSERT, REWRITE, UPDATE, encode_pruned,
 from fauna.chain.packing import IN_PARTS, Packer
 from fauna.shard.interrupt import Watch
 from fauna.shard.sqlite.chain.blocks import BlockReader
+from fauna.shard.sqlite.parts import ShardParts
 from fauna.sqltypes import Stored
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
 
 LOCK_WAIT_S: Final = 5.0
 """The time that a batch waits for the write lock. It then fails with error 1205 and is retried later."""
@@ -77,7 +75,7 @@ class _Batch:
 class Pruning:
     """The pruner of one shard. Thread-safe; one thread prunes at a time."""
 
-    def __init__(self, shard: SqliteShard, connection: apsw.Connection) -> None:
+    def __init__(self, shard: ShardParts, connection: apsw.Connection) -> None:
         """Load the pruning state through `connection`, which is used only here."""
         self._shard = shard
         self._running = threading.Lock()

@@ -10,7 +10,7 @@ Known limits: it does not wait for the locks of other writers.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final, cast
 
 import apsw
 
@@ -32,18 +32,17 @@ from fauna.chain.encoding import (
 from fauna.chain.merkle import Frontier, leaf_hash
 from fauna.errors import SqlError
 from fauna.shard.reading_blocks import Changes, DoesNotFit
-from fauna.shard.shard import locked
+from fauna.shard.shard import Shard, locked
 from fauna.shard.sqlite.chain.block_sealer import Sealer
 from fauna.shard.sqlite.chain.captured import DDL
 from fauna.shard.sqlite.columns import is_without_rowid, read_columns
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
+from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.verbatim import Verbatim
+from fauna.shard.sqlite.writer import ShardFile
 from fauna.shard.statement_thread import leniently
 from fauna.sqltypes import Stored, Ticket
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
 
 _BLOCK: Final = "fauna_block"
 _SAVEPOINT: Final = "fauna_replay"
@@ -52,7 +51,7 @@ _SAVEPOINT: Final = "fauna_replay"
 class Replay:
     """The block replay of one shard, used by one thread at a time."""
 
-    def __init__(self, shard: SqliteShard) -> None:
+    def __init__(self, shard: ShardParts) -> None:
         self._shard = shard
         self._tables: dict[str, _Table | None] = {}
 
@@ -81,14 +80,14 @@ class Applying:
     changed  the tables whose rows have changed so far
     """
 
-    def __init__(self, shard: SqliteShard, tables: dict[str, _Table | None]) -> None:
+    def __init__(self, shard: ShardParts, tables: dict[str, _Table | None]) -> None:
         self._shard = shard
-        self._file = shard.file
-        self._connection = shard.file.handle.connection
+        self._file: ShardFile = shard.file
+        self._connection: apsw.Connection = shard.file.handle.connection
         self._tables = tables
         self._is_verbatim = False  # stored generated columns are written, not computed
         self._verbatim = Verbatim(self._connection)
-        self._branch = locked(shard)
+        self._branch = locked(cast(Shard, shard))
         self.changed = self._file.changed
         try:
             self._file.has_written = True

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import apsw
 
@@ -14,9 +14,7 @@ from fauna.shard.sqlite.chain.chain_source import SqliteChain
 from fauna.shard.sqlite.chain.replay import Replay
 from fauna.shard.sqlite.connection import open_connection
 from fauna.shard.sqlite.errors import translate
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.parts import ShardParts
 
 _HEIGHT_OF: Final = "SELECT height FROM fauna_transactions WHERE gtrid = ?1 ORDER BY height DESC LIMIT 1"
 
@@ -24,7 +22,7 @@ _HEIGHT_OF: Final = "SELECT height FROM fauna_transactions WHERE gtrid = ?1 ORDE
 class ShardChain:
     __slots__ = ("_shard",)
 
-    def __init__(self, shard: SqliteShard) -> None:
+    def __init__(self, shard: ShardParts) -> None:
         self._shard = shard
 
     def header(self, height: int) -> Header | None:

@@ -4,17 +4,14 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 from fauna.shard.sqlite.history.catalog_versions import CatalogVersions
 from fauna.shard.sqlite.history.versions import Versions
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.parts import ShardParts
 
 
 class ShardHistory:
-    def __init__(self, shard: SqliteShard, open_versions: Callable[[], Versions], *, is_there: bool) -> None:
+    def __init__(self, shard: ShardParts, open_versions: Callable[[], Versions], *, is_there: bool) -> None:
         """Create the history. `open_versions` fails once the shard is closed; `is_there`: the row versions were built before."""
         self._exists = is_there
         self._shard = shard

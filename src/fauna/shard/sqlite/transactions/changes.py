@@ -6,17 +6,14 @@ import marshal
 import threading
 from bisect import bisect_right
 from collections.abc import Hashable, Iterator
-from typing import IO, TYPE_CHECKING, Final
+from typing import IO, Any, Final
 
 from fauna.encryption.sealed_files import temporary_file
 from fauna.errors import error
 from fauna.native.library import size_of_changes
 from fauna.sqltypes import Row
 
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.transactions.locks import Table
-
-Change = tuple["Table", Hashable, Row | None, Row | None]
+Change = tuple[Any, Hashable, Row | None, Row | None]
 """(table, key, old row, new row). A row has the stored columns, and is None where it does not exist.
 
 The key is the rowid or, in a table without rowids, the primary key. A row whose key changes is deleted and inserted.
@@ -63,8 +60,8 @@ class Changes:
         try:
             if self._file is None:
                 self._lock = threading.Lock()
-                self._numbers: dict[Table, int] = {}
-                self._chunks: list[tuple[int, int, int, frozenset[Table]]] = []  # first index, offset, bytes, tables
+                self._numbers: dict[Any, int] = {}
+                self._chunks: list[tuple[int, int, int, frozenset[Any]]] = []  # first index, offset, bytes, tables
                 self._file = temporary_file("faunadb-changes-", buffered=False)
             while self.tail:
                 self._spill_chunk(self._file, self.tail[:_CHUNK_ROWS])
@@ -87,7 +84,7 @@ class Changes:
             self.tail = self.tail[len(chunk) :]
 
     def chunks(
-        self, start: int = 0, end: int | None = None, *, backward: bool = False, of: frozenset[Table] | None = None
+        self, start: int = 0, end: int | None = None, *, backward: bool = False, of: frozenset[Any] | None = None
     ) -> Iterator[list[Change]]:
         """Yield the changes from `start` to `end` in pieces, in order or in reverse. `of` selects tables."""
         if self._file is None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from itertools import groupby
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from fauna.chain.encoding import Header, block_hash, split_payload, varint
 from fauna.chain.merkle import Frontier
@@ -15,15 +15,12 @@ from fauna.shard.reading_blocks import DoesNotFit
 from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
 from fauna.shard.sqlite.chain.netting import CATALOG
 from fauna.shard.sqlite.chain.replay import Replay
+from fauna.shard.sqlite.parts import ShardParts, TransactionParts
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.shard.sqlite.transactions.commit_log import BLOCK, HEADER_LENGTH, PART, UNSEALED, CommitLog, Frame, split_block
 from fauna.shard.sqlite.transactions.locks import Table
 from fauna.shard.stamp import Stamp
 from fauna.sqltypes import Row
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
-    from fauna.shard.sqlite.transactions.transaction import Transaction
 
 _COUNTERS: Final = "auto_increment"
 
@@ -64,7 +61,7 @@ class Entry:
 
     __slots__ = ("block", "defines", "parts", "rows", "sealed", "shard", "unsealed")
 
-    def __init__(self, shard: SqliteShard) -> None:
+    def __init__(self, shard: ShardParts) -> None:
         self.shard = shard
         self.sealed = _Payload()
         self.unsealed: _Payload | None = None
@@ -160,14 +157,14 @@ class Commit:
 
     __slots__ = ("changes", "entries", "number", "position", "shown", "stamp", "synced", "tables", "transaction")
 
-    def __init__(self, transaction: Transaction, stamp: Stamp, shown: Callable[[], None] | None) -> None:
+    def __init__(self, transaction: TransactionParts, stamp: Stamp, shown: Callable[[], None] | None) -> None:
         """Encode the changes, which takes no lock."""
         self.transaction = transaction
         self.changes = changes = transaction.changes
         self.stamp = stamp
         self.shown = shown
         self.number = self.synced = self.position = 0
-        self.entries: dict[SqliteShard, Entry] = {}
+        self.entries: dict[ShardParts, Entry] = {}
         self.tables: set[Table] = set()
         for chunk in changes.chunks() if changes.is_large else (changes.tail,):
             tables = {change[0] for change in chunk}
@@ -181,10 +178,10 @@ class Commit:
         for shard, _ in transaction.counters:
             self.entry(shard)
 
-    def entry(self, shard: SqliteShard) -> Entry:
+    def entry(self, shard: ShardParts) -> Entry:
         return self.entries.get(shard) or self.entries.setdefault(shard, Entry(shard))
 
-    def chunks_for(self, shard: SqliteShard) -> Iterator[list[Change]]:
+    def chunks_for(self, shard: ShardParts) -> Iterator[list[Change]]:
         """Yield all that a shard's file must apply."""
         entry, changes = self.entries[shard], self.changes
         if len(self.entries) == 1 and not changes.is_large:
@@ -197,7 +194,7 @@ class Commit:
         yield entry.rows
 
 
-def recover(shard: SqliteShard, log: CommitLog) -> None:
+def recover(shard: ShardParts, log: CommitLog) -> None:
     """Apply the commits that the log has and the shard's file lacks, after a crash."""
     frames = [frame for frame in log.frames if frame.shard == shard.number and frame.number > shard.file.log_number]
     if not frames:

@@ -19,7 +19,7 @@ from contextlib import suppress
 from functools import partial
 from itertools import count
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.chain.packing import Packer
@@ -28,6 +28,7 @@ from fauna.errors import FaunaError, error
 from fauna.shard.commit_gate import CommitGate
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import TransactionOptions
+from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.transactions.changes import Changes
 from fauna.shard.sqlite.transactions.commit_log import CommitLog
 from fauna.shard.sqlite.transactions.commits import Commit
@@ -42,9 +43,6 @@ from fauna.shard.sqlite.writer import MOMENT_S, take
 from fauna.shard.stamp import Stamp
 from fauna.sqltypes import Ticket
 from fauna.ticket import OneShot
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
 
 _LOG: Final = logging.getLogger(__name__)
 _APPLY_S: Final = 0.05
@@ -83,7 +81,7 @@ class Engine:
         self.clock = clock
         self.grown = grown
         self.threads = threads
-        self.shards: list[SqliteShard] = []
+        self.shards: list[Any] = []
         self.latch, self.mutex, self.committing = threading.RLock(), threading.RLock(), threading.Lock()
         self.gate = CommitGate()
         self.waits = Waits(self.mutex, timer=threads)
@@ -131,7 +129,7 @@ class Engine:
     def take_latch(self, watch: Watch | None, inline: bool) -> None:
         take(self.latch, watch, inline)
 
-    def unapplied(self, shard: SqliteShard) -> list[Changes]:
+    def unapplied(self, shard: ShardParts) -> list[Changes]:
         """Return the changes that a shard's image has beyond its file, in an order in which they apply."""
         with self.mutex:
             lists = [commit.changes for commit in (*shard.file.backlog, *self._pending) if shard in commit.entries]

@@ -10,7 +10,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import Final, NoReturn
 
 from fauna.errors import FaunaError, error
 from fauna.shard.engine_errors import EngineError
@@ -19,17 +19,15 @@ from fauna.shard.searches import Params
 from fauna.shard.shard import Planned, TransactionOptions, Written
 from fauna.shard.sqlite.added_columns import without_needless_scan
 from fauna.shard.sqlite.errors import has_ended
+from fauna.shard.sqlite.parts import EngineParts, ShardParts
 from fauna.shard.sqlite.reader_pool import AnyRows
 from fauna.shard.sqlite.transactions.changes import Changes
 from fauna.shard.sqlite.transactions.locks import Blocked
 from fauna.shard.sqlite.transactions.waits import Wait
+from fauna.shard.sqlite.writer import ShardFile
 from fauna.shard.stamp import Stamp
 from fauna.sqltypes import MustWait, Ticket
 from fauna.ticket import SharedWork, done_ticket
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
-    from fauna.shard.sqlite.transactions.engine import Engine
 
 READERS_WAIT_S: Final = 10.0
 """How long DDL that replaces a table waits for the transactions that have read it. After that, their reads are error 1412."""
@@ -50,10 +48,10 @@ class Exclusive:
     changes_count = locks_count = 0
     weight = 1 << 62
 
-    def __init__(self, engine: Engine, terms: TransactionOptions, shards: Sequence[SqliteShard]) -> None:
+    def __init__(self, engine: EngineParts, terms: TransactionOptions, shards: Sequence[ShardParts]) -> None:
         self._engine = engine
         self._wanted_shards = shards
-        self._shards: list[SqliteShard] = []  # those that it holds
+        self._shards: list[ShardParts] = []  # those that it holds
         self.terms = terms
         self.lock_wait_timeout_s = terms.lock_wait_timeout_s
         self.published: Callable[[], None] | None = None
@@ -264,7 +262,7 @@ class Exclusive:
         ticket: Ticket = done_ticket() if not name else _Synced(() if self.is_durable else shards, name)
         return ticket
 
-    def _commit(self, shards: Sequence[SqliteShard], stamp: Stamp) -> str:
+    def _commit(self, shards: Sequence[ShardParts], stamp: Stamp) -> str:
         engine, name = self._engine, ""
         if shards:
             self.pin_snapshots()
@@ -286,7 +284,7 @@ class Exclusive:
                 self._show(shards, names)
         return name
 
-    def _show(self, shards: Sequence[SqliteShard], names: frozenset[str]) -> None:
+    def _show(self, shards: Sequence[ShardParts], names: frozenset[str]) -> None:
         engine = self._engine
         engine.position = position = engine.position + 1
         tables = [shard.table(name) for shard in shards for name in names]
@@ -314,7 +312,7 @@ class Exclusive:
 class _Synced(SharedWork):
     """The ticket of a commit on these shards, whose files the waiter syncs."""
 
-    def __init__(self, shards: Sequence[SqliteShard], name: str) -> None:
+    def __init__(self, shards: Sequence[ShardParts], name: str) -> None:
         def sync() -> None:
             for shard in shards:
                 shard.file.sync()
@@ -334,9 +332,9 @@ class _Synced(SharedWork):
 class FileStatements:
     """Implements `shard.Statements` for an exclusive transaction. The file has the latest commits, and nobody else writes."""
 
-    def __init__(self, transaction: Exclusive, shard: SqliteShard) -> None:
+    def __init__(self, transaction: Exclusive, shard: ShardParts) -> None:
         self.branch = transaction
-        self._file = shard.file
+        self._file: ShardFile = shard.file
         self._settings = shard.settings
 
     def _must_hold(self) -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import apsw
 
@@ -18,6 +18,7 @@ from fauna.shard.engine_errors import EngineError
 from fauna.shard.searches import Params
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.shapes import read_shape
 from fauna.shard.sqlite.skip_locked import FreeRows
 from fauna.shard.sqlite.transactions.changes import Change
@@ -25,9 +26,6 @@ from fauna.shard.sqlite.transactions.locks import Table
 from fauna.shard.sqlite.transactions.views import View
 from fauna.shard.statement_thread import outside_statement
 from fauna.sqltypes import Row
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
 
 _LOG: Final = logging.getLogger(__name__)
 _CAPTURED_MAX: Final = 2048
@@ -66,7 +64,7 @@ class Image:
     tables    the tables whose shapes have been read since their last DDL
     """
 
-    def __init__(self, shard: SqliteShard, handle: Handle) -> None:
+    def __init__(self, shard: ShardParts, handle: Handle) -> None:
         self._shard = shard
         self._view = View(shard, handle)
         self.handle = handle

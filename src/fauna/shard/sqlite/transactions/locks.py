@@ -11,17 +11,14 @@ from collections import deque
 from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from functools import partial
 from operator import contains
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from fauna.chain.encoding import text
 from fauna.shard.searches import Params, Search, SideQuery
+from fauna.shard.sqlite.parts import ShardParts, TransactionParts
 from fauna.shard.sqlite.shapes import KeyOf, Shape, comparable, values_at
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.sqltypes import Row
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
-    from fauna.shard.sqlite.transactions.transaction import Transaction
 
 _SCANNED_MAX: Final = 32  # changes; more are hashed by the searched columns
 _RANGES_MAX: Final = 256  # with the same key, or without one; more are replaced by one without further tests
@@ -81,7 +78,7 @@ class Footprint:
 
     __slots__ = ("_indexes", "changes", "frees", "is_whole", "owner", "rows", "searches", "shares", "table", "wanted")
 
-    def __init__(self, table: Table, owner: Transaction) -> None:
+    def __init__(self, table: Table, owner: TransactionParts) -> None:
         self.table = table
         self.owner: Any = owner
         self.changes: list[Change] = []
@@ -180,13 +177,13 @@ class Table:
         "name", "parents", "recent", "redefined_at", "shape", "shard", "users", "wanted_by",
     )  # fmt: skip
 
-    def __init__(self, shard: SqliteShard, name: str) -> None:
+    def __init__(self, shard: ShardParts, name: str) -> None:
         self.shard = shard
         self.name = name
         self.encoded_name = text(name)
         self.is_logged = not shard.settings.is_temporary(name)
         self.is_sealed = shard.settings.chain and shard.settings.is_sealed(name)
-        self.users: dict[Transaction, Footprint] = {}
+        self.users: dict[TransactionParts, Footprint] = {}
         self.recent: deque[tuple[int, Footprint | frozenset[str]]] = deque()
         self.changed = self.last_commit = self.redefined_at = self.freed_rowid = 0
         self.wanted_by: Any = None
@@ -236,7 +233,7 @@ class Table:
 
     # -- conflicts
 
-    def others(self, owner: Transaction) -> Collection[Footprint]:
+    def others(self, owner: TransactionParts) -> Collection[Footprint]:
         """Return the footprints that `owner` must respect, which may include its own.
 
         A single statement passes commits that only wait for the disk, because its own reply comes after theirs."""
@@ -246,7 +243,7 @@ class Table:
         owner.has_passed |= len(respected) < len(self.users)
         return respected
 
-    def blocks_search(self, owner: Transaction, wanted: Range, *, shared: bool) -> Blocked | None:
+    def blocks_search(self, owner: TransactionParts, wanted: Range, *, shared: bool) -> Blocked | None:
         for other in self.others(owner):
             if other.owner is owner:
                 continue
@@ -290,7 +287,7 @@ class Table:
                 return found
         return []
 
-    def unseen(self, reader: Transaction | None, position: int) -> Iterator[Footprint | frozenset[str]]:
+    def unseen(self, reader: TransactionParts | None, position: int) -> Iterator[Footprint | frozenset[str]]:
         """Yield the changes of others that are in the image, but not in the state at this position."""
         for user, footprint in self.users.items():
             if user is not reader and (footprint.changes or footprint.is_whole):

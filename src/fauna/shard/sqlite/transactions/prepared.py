@@ -11,7 +11,7 @@ from __future__ import annotations
 import json
 from base64 import b64decode, b64encode
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from fauna.chain.digest import with_digest, without_digest
 from fauna.chain.encoding import Malformed, decode_change
@@ -20,12 +20,10 @@ from fauna.native.library import encode_row_changes
 from fauna.shard.shard import READ_COMMITTED, TransactionOptions, waited
 from fauna.shard.sqlite.prepared_records import DELETE, INSERT, SELECT, TABLE, WITHOUT_PARTS, name_of_part
 from fauna.shard.sqlite.transactions.changes import Change
+from fauna.shard.sqlite.transactions.engine import Engine
 from fauna.shard.sqlite.transactions.states import OPEN, State
 from fauna.shard.sqlite.transactions.transaction import Transaction
 from fauna.sqltypes import Ticket
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.transactions.engine import Engine
 
 _FOREVER_S: Final = 365.0 * 24 * 3600
 _OWN: Final = TransactionOptions(READ_COMMITTED, lock_wait_timeout_s=_FOREVER_S)
@@ -69,7 +67,7 @@ class Prepared:
         engine.roll_back(self._transaction)
 
 
-def _write(engine: Engine, sql: str, rows: Any) -> None:
+def _write(engine: Any, sql: str, rows: Any) -> None:
     own = engine.begin(_OWN)
     try:
         waited(lambda: own.writer(0).write_many(sql, rows()))

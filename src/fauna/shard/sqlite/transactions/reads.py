@@ -12,7 +12,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Collection, Iterator
 from contextlib import nullcontext
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import apsw
 
@@ -25,18 +25,16 @@ from fauna.shard.shard import Planned
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.fastpath_stream import PacketStream, packet_stream
+from fauna.shard.sqlite.parts import ShardParts, TransactionParts
 from fauna.shard.sqlite.reader_pool import AnyRows, StreamRows, run_inline, run_streamed
 from fauna.shard.sqlite.transactions.changes import Change
+from fauna.shard.sqlite.transactions.image import Image
 from fauna.shard.sqlite.transactions.locks import Table
 from fauna.shard.sqlite.transactions.snapshots import Snapshot
-from fauna.shard.sqlite.transactions.views import View
+from fauna.shard.sqlite.transactions.views import View, Views
 from fauna.shard.sqlite.writer import take
 from fauna.shard.statement_thread import this_thread
 from fauna.sqltypes import MustMove
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
-    from fauna.shard.sqlite.transactions.transaction import Transaction
 
 LATEST: Final = sys.maxsize
 _TESTED_MAX: Final = 48  # commits and rows that a query is tested against; with more, a view is cheaper
@@ -66,16 +64,16 @@ def briefly[Found](handle: Handle, attempt: Callable[..., Found], *arguments: ob
 class Reads:
     """The queries of a shard. `reader` is the transaction whose changes they see; without a `snapshot` they see the latest."""
 
-    def __init__(self, shard: SqliteShard) -> None:
+    def __init__(self, shard: ShardParts) -> None:
         self._shard = shard
         self._engine = shard.engine
         self._latch = shard.engine.latch
-        self._image = shard.image
+        self._image: Image = shard.image
         self._tables = shard.tables
         self._rows_max = shard.settings.inline_rows
 
     def query(
-        self, statement: Planned, params: Params, reader: Transaction | None, snapshot: Snapshot | None, watch: Watch | None,
+        self, statement: Planned, params: Params, reader: TransactionParts | None, snapshot: Snapshot | None, watch: Watch | None,
         inline: bool,
     ) -> AnyRows:  # fmt: skip
         if (inline or statement.is_pure) and self._enter_image(statement, params, reader, snapshot):
@@ -109,7 +107,8 @@ class Reads:
                 image.drop()
 
     def on_file(
-        self, sql: str, params: Params, tables: Collection[str] | None, reader: Transaction | None, snapshot: Snapshot | None,
+        self, sql: str, params: Params, tables: Collection[str] | None, reader: TransactionParts | None,
+        snapshot: Snapshot | None,
         watch: Watch | None, inline: bool,
     ) -> AnyRows:  # fmt: skip
         """Run a query outside the image. With `tables` None it may read any."""
@@ -129,7 +128,7 @@ class Reads:
                 release()
 
     def packets(
-        self, statement: Planned, params: Params, form: PacketForm, reader: Transaction | None, snapshot: Snapshot | None,
+        self, statement: Planned, params: Params, form: PacketForm, reader: TransactionParts | None, snapshot: Snapshot | None,
         watch: Watch | None,
     ) -> Packets | None:  # fmt: skip
         if self._enter_image(statement, params, reader, snapshot):
@@ -146,7 +145,7 @@ class Reads:
             release()
 
     def packet_source(
-        self, statement: Planned, params: Params, form: PacketForm, reader: Transaction | None, snapshot: Snapshot | None,
+        self, statement: Planned, params: Params, form: PacketForm, reader: TransactionParts | None, snapshot: Snapshot | None,
         watch: Watch | None,
     ) -> PacketStream | None:  # fmt: skip
         handle, release, _ = self._source(statement.tables, reader, snapshot, watch, False)
@@ -161,7 +160,9 @@ class Reads:
 
     # -- the image
 
-    def _enter_image(self, statement: Planned, params: Params, reader: Transaction | None, snapshot: Snapshot | None) -> bool:
+    def _enter_image(
+        self, statement: Planned, params: Params, reader: TransactionParts | None, snapshot: Snapshot | None
+    ) -> bool:
         """Take the latch, if it is free and the image has what the query must see."""
         image, latch = self._image, self._latch
         if statement.calls or statement.reads_past or not latch.acquire(False):
@@ -183,7 +184,7 @@ class Reads:
             if not fits:
                 latch.release()
 
-    def _is_disturbed(self, statement: Planned, params: Params, reader: Transaction | None, position: int) -> bool:
+    def _is_disturbed(self, statement: Planned, params: Params, reader: TransactionParts | None, position: int) -> bool:
         """Return whether the image has a change that the query must not see, and that may alter its result."""
         left = _TESTED_MAX
         with self._engine.mutex:
@@ -207,7 +208,7 @@ class Reads:
     # -- the file and its views
 
     def _source(
-        self, names: Collection[str] | None, reader: Transaction | None, snapshot: Snapshot | None, watch: Watch | None,
+        self, names: Collection[str] | None, reader: TransactionParts | None, snapshot: Snapshot | None, watch: Watch | None,
         inline: bool,
     ) -> Source:  # fmt: skip
         shard, file = self._shard, self._shard.file
@@ -241,9 +242,10 @@ class Reads:
         return view.handle, lambda *_: shard.views.release(view), is_shared
 
     def _view(
-        self, tables: list[Table], reader: Transaction | None, snapshot: Snapshot | None, watch: Watch | None, inline: bool
+        self, tables: list[Table], reader: TransactionParts | None, snapshot: Snapshot | None, watch: Watch | None, inline: bool
     ) -> View:
-        views, file = self._shard.views, self._shard.file
+        views: Views = self._shard.views
+        file = self._shard.file
         holder: Any = snapshot or reader
         view = views.use(holder)
         if view is not None:
@@ -261,7 +263,7 @@ class Reads:
             return views.open(holder)
 
     def _prepare(
-        self, view: View, tables: list[Table], reader: Transaction | None, snapshot: Snapshot | None, inline: bool
+        self, view: View, tables: list[Table], reader: TransactionParts | None, snapshot: Snapshot | None, inline: bool
     ) -> None:
         """Bring these tables of a view to the state that the query must see."""
         count, undos = (len(reader.changes), reader.undos) if reader is not None else (0, view.undos)

@@ -10,14 +10,12 @@ from array import array
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Collection, Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from fauna.catalog.slot_map import SlotMap
+from fauna.shard.sqlite.parts import EngineParts
 from fauna.shard.sqlite.transactions.changes import Change, Changes
 from fauna.shard.sqlite.transactions.locks import Table
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.transactions.engine import Engine
 
 _ROWS_MAX: Final = 100_000
 _BYTES_MAX: Final = 64 << 20
@@ -34,7 +32,7 @@ class Snapshot:
 
     __slots__ = ("_engine", "has_views", "is_pinned", "position", "slots", "unreadable")
 
-    def __init__(self, engine: Engine, position: int, slots: SlotMap) -> None:
+    def __init__(self, engine: EngineParts, position: int, slots: SlotMap) -> None:
         self._engine = engine
         self.position = position
         self.slots = slots
@@ -72,7 +70,7 @@ class _Remembered:
 class RecentCommits:
     """The commits after the oldest snapshot. `add` and `trim` require the mutex."""
 
-    def __init__(self, engine: Engine) -> None:
+    def __init__(self, engine: EngineParts) -> None:
         self._mutex = engine.mutex
         self.commits: deque[_Remembered] = deque()
         self._archives: deque[_Remembered] = deque()  # older ones, in temporary files

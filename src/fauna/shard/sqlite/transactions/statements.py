@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from contextlib import closing, suppress
 from functools import partial
 from itertools import batched, islice
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import apsw
 
@@ -25,18 +25,15 @@ from fauna.shard.sqlite.compile.conditions import free
 from fauna.shard.sqlite.connection import LARGE_BYTES, Mode, has_large
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.fastpath_stream import PacketStream
+from fauna.shard.sqlite.parts import ShardParts, TransactionParts
 from fauna.shard.sqlite.reader_pool import AnyRows
-from fauna.shard.sqlite.transactions.image import Capture
+from fauna.shard.sqlite.transactions.image import Capture, Image
 from fauna.shard.sqlite.transactions.locks import Blocked, Range, Reference, Table, all_rows
-from fauna.shard.sqlite.transactions.reads import briefly
+from fauna.shard.sqlite.transactions.reads import Reads, briefly
 from fauna.shard.sqlite.transactions.snapshots import Snapshot
 from fauna.shard.sqlite.transactions.states import OPEN
 from fauna.shard.statement_thread import outside_statement
 from fauna.sqltypes import MustMove, Row
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
-    from fauna.shard.sqlite.transactions.transaction import Transaction
 
 BATCH_ROWS: Final = 512
 """The rows that a long statement writes or locks before it lets others have the latch."""
@@ -50,11 +47,11 @@ class Statements:
 
     __slots__ = ("_image", "_latch", "_mutex", "_reads", "_shard", "branch")
 
-    def __init__(self, transaction: Transaction, shard: SqliteShard) -> None:
-        self.branch = transaction
+    def __init__(self, transaction: TransactionParts, shard: ShardParts) -> None:
+        self.branch: Any = transaction
         self._shard = shard
-        self._image = shard.image
-        self._reads = shard.reads
+        self._image: Image = shard.image
+        self._reads: Reads = shard.reads
         self._latch = shard.engine.latch
         self._mutex = shard.engine.mutex
 
@@ -84,7 +81,7 @@ class Statements:
         except apsw.Error as raised:
             raise MustMove if inline and isinstance(raised, apsw.TooBigError) else translate(raised) from None
         except SqlError as problem:
-            self.branch.fail(problem)
+            raise self.branch.failure(problem) from None
         finally:
             if self._image.handle.has_versions:
                 self._image.drop()
@@ -240,7 +237,7 @@ class Statements:
             if is_brief and not matches and (rows := self._reads.in_image(statement.sql, params, transaction.watch, inline)):
                 return rows
         except SqlError as problem:
-            transaction.fail(problem)
+            raise transaction.failure(problem) from None
         finally:
             self._latch.release()
         for each in matches:
@@ -281,7 +278,7 @@ class Statements:
         except SqlError as problem:
             if transaction.wait is None and problem.errno not in (*STOPPED, 1205, 1213):
                 return None  # it may be due to an uncommitted row
-            transaction.fail(problem)
+            raise transaction.failure(problem) from None
         finally:
             self._latch.release()
 
@@ -357,7 +354,7 @@ class Statements:
             with closing(self._reads.query(lookup, params, transaction, snapshot, transaction.watch, False)) as rows:
                 is_seen = bool(rows.fetch(1))
             if is_seen:  # its later reads would find the key on both shards
-                transaction.fail(error("SNAPSHOT_CONFLICT"))
+                raise transaction.failure(error("SNAPSHOT_CONFLICT")) from None
 
     # -- writes
 
@@ -398,7 +395,7 @@ class Statements:
         except BaseException as failed:  # noqa: BLE001 (it is raised again, translated)
             if isinstance(failed, apsw.Error) and handle.attach_versions(failed):
                 return self.write(sql, params, reads=reads, inline=inline, renumbers=renumbers)
-            transaction.fail(self._undone(failed, capture, mark, sql, params, searches, inline))
+            raise transaction.failure(self._undone(failed, capture, mark, sql, params, searches, inline)) from None
         finally:
             if saved is not None:
                 handle.guard.restore(saved)
@@ -542,7 +539,7 @@ class Statements:
                 transaction.changes.add(image.take_changes(capture))
                 transaction.undo(mark, forced=True)
                 if not isinstance(failed, apsw.ConstraintError):
-                    transaction.fail(translate(failed) if isinstance(failed, apsw.Error) else failed)
+                    raise transaction.failure(translate(failed) if isinstance(failed, apsw.Error) else failed) from None
             for at, row in enumerate(batch[1:], number + 1):
                 written.last_rowid = self._write_row(sql, row, at, renumbers).last_rowid
             return Written(len(batch), written.last_rowid)

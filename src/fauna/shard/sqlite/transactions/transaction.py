@@ -13,7 +13,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from operator import contains
-from typing import TYPE_CHECKING, Any, Final, NoReturn
+from typing import Any, Final, NoReturn
 
 from fauna.catalog.slot_map import SlotMap
 from fauna.errors import SqlError, error
@@ -22,6 +22,7 @@ from fauna.shard.engine_errors import PlanOutdated
 from fauna.shard.lock_report import LockWait
 from fauna.shard.shard import READ_COMMITTED, SERIALIZABLE, Planned, TransactionOptions
 from fauna.shard.sqlite.errors import has_ended
+from fauna.shard.sqlite.parts import EngineParts, ShardParts
 from fauna.shard.sqlite.transactions.changes import ROWS_IN_MEMORY, Change, Changes
 from fauna.shard.sqlite.transactions.locks import Blocked, Footprint, Range, Reference, Table, all_rows
 from fauna.shard.sqlite.transactions.snapshots import Snapshot
@@ -31,10 +32,6 @@ from fauna.shard.sqlite.transactions.states import OPEN, State
 from fauna.shard.sqlite.transactions.waits import Wait
 from fauna.sqltypes import MustWait, Row, Ticket
 from fauna.ticket import done_ticket
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
-    from fauna.shard.sqlite.transactions.engine import Engine
 
 LOCKS_MAX: Final = 10_000
 """The most rows of a table that a transaction locks one by one. Beyond that it locks the table."""
@@ -71,7 +68,7 @@ class Transaction:
     holds_lock = False
     published = None
 
-    def __init__(self, engine: Engine, terms: TransactionOptions) -> None:
+    def __init__(self, engine: EngineParts, terms: TransactionOptions) -> None:
         self.engine = engine
         self.terms = terms
         self.watch = terms.watch
@@ -80,7 +77,7 @@ class Transaction:
         self.reads_latest = terms.isolation <= READ_COMMITTED
         self.state = OPEN
         self.changes = Changes()
-        self.counters: dict[tuple[SqliteShard, int], int] = {}
+        self.counters: dict[tuple[ShardParts, int], int] = {}
         self.footprints: dict[Table, Footprint] = {}
         self.snapshot: Snapshot | None = None
         self.stale: StaleReads | None = None
@@ -209,13 +206,13 @@ class Transaction:
             try:
                 wait.check()
             except SqlError as problem:
-                self.fail(problem)
+                raise self.failure(problem) from None
 
-    def fail(self, problem: BaseException) -> NoReturn:
-        """Raise a statement's error. Error 1213 ends the transaction."""
+    def failure(self, problem: BaseException) -> BaseException:
+        """Return a statement's error. Error 1213 ends the transaction."""
         if isinstance(problem, SqlError) and problem.errno == _DEADLOCK:
             self.rollback()
-        raise problem
+        return problem
 
     def pause(self, retried: bool) -> None:
         if self.wait is not None and not retried:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import apsw
 
@@ -17,11 +17,9 @@ from fauna.native.library import rebase_view
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
+from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.row_writer import RowWriter
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
-    from fauna.shard.sqlite.transactions.locks import Table
+from fauna.shard.sqlite.transactions.locks import Table
 
 _IDLE_MAX: Final = 8
 
@@ -38,7 +36,7 @@ class View:
 
     __slots__ = ("_pin", "_schema", "_shard", "base", "file_commits", "handle", "is_pinned", "rows", "tables", "undos", "users")
 
-    def __init__(self, shard: SqliteShard, handle: Handle) -> None:
+    def __init__(self, shard: ShardParts, handle: Handle) -> None:
         self._shard = shard
         self.handle = handle
         self.rows = RowWriter(handle)
@@ -102,7 +100,7 @@ class View:
 class Views:
     """The views of a shard's queries, by their holders, which are snapshots and transactions. Thread-safe."""
 
-    def __init__(self, shard: SqliteShard, connect: Callable[[], Handle]) -> None:
+    def __init__(self, shard: ShardParts, connect: Callable[[], Handle]) -> None:
         self._shard = shard
         self._connect = connect
         self._lock = threading.RLock()  # reentrant: the garbage collector may end a transaction while it is held

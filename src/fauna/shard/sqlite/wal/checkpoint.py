@@ -16,16 +16,14 @@ from __future__ import annotations
 import logging
 import threading
 import time
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import apsw
 
 from fauna import native
 from fauna.shard.sqlite.connection import Handle
+from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.wal.preallocate import WalPreallocator
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard import SqliteShard
 
 _LOG: Final = logging.getLogger(__name__)
 # How long readers are waited for, with the file held still, when the log has grown large.
@@ -39,7 +37,7 @@ _PAGES_MANY: Final = 64
 
 
 class WalCheckpointer:
-    def __init__(self, handle: Handle, shard: SqliteShard, room: WalPreallocator) -> None:
+    def __init__(self, handle: Handle, shard: ShardParts, room: WalPreallocator) -> None:
         """Create the checkpointer. If the engine has no threads, only explicit calls of `checkpoint` copy pages."""
         self._shard = shard
         settings = shard.settings
