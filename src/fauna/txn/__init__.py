@@ -19,6 +19,6 @@ Invariants
 
 Known limits
     - All shards are in one process, whose memory holds the locks.
-    - CREATE and DROP TEMPORARY TABLE in an XA transaction, and XA PREPARE after writing to a temporary table, are error 1235.
+    - XA PREPARE after writing to a temporary table is error 1235.
     - A DDL statement that only the first shard could commit is missing on the others until the next start.
 """
