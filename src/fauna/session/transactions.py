@@ -58,7 +58,7 @@ class CommitAttachments:
 
     def write(self, transaction: Transaction) -> None:
         """Write the pending statements; after MustWait, the repeated call writes the rest."""
-        shards = transaction.written or (SINGLE_SHARD,)
+        shards = transaction.written
         for sql, params in self.lines[self._written :]:
             found = self.placed(params, shards) if shards else None
             if found is None:
