@@ -180,7 +180,7 @@ class Settings:
 
     # statements and transactions
     lock_wait_timeout: int = _setting(
-        50, "seconds", "how long a statement waits for a row or write lock before error 1205",
+        50, "seconds", "how long a statement waits for a row lock before error 1205",
         low=1, high=DAY_S, variable="innodb_lock_wait_timeout",
     )  # fmt: skip
     innodb_snapshot_isolation: bool = _setting(

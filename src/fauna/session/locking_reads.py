@@ -31,6 +31,17 @@ Args = Sequence[Stored]
 
 def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) -> Rows:
     """Return the rows of a locking query."""
+    if plan.locking != SKIP_LOCKED or plan.match_distribution is None or session.remote is not None:
+        return _read(session, transaction, plan, args)
+    engine = session.storage.engine  # nobody may take the free rows between finding them on all shards and locking them
+    engine.take_latch(session.watch, session.statement.inline)
+    try:
+        return _read(session, transaction, plan, args)
+    finally:
+        engine.latch.release()
+
+
+def _read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) -> Rows:
     if plan.locking != INSIDE and not plan.shared and session.transactions.is_read_only:
         if not {table.physical for table in session.temporaries.by_name.values()}.issuperset(plan.tables):
             raise error("READ_ONLY_TRANSACTION")

@@ -269,7 +269,7 @@ class State:
         return self.variables.get(name, scope)
 
     def must_be_current(self) -> None:
-        """Force a new plan if the catalog has changed.  The caller holds the write lock.
+        """Force a new plan if the catalog has changed.
 
         Raise error 1213 if rows have moved since the transaction's snapshot.
         """
