@@ -23,7 +23,7 @@ from fauna.shard.lock_report import LockWait
 from fauna.shard.shard import READ_COMMITTED, SERIALIZABLE, Planned, TransactionOptions
 from fauna.shard.sqlite.errors import has_ended
 from fauna.shard.sqlite.parts import EngineParts, ShardParts
-from fauna.shard.sqlite.transactions.changes import ROWS_IN_MEMORY, Change, Changes
+from fauna.shard.sqlite.transactions.changes import BYTES_IN_MEMORY, ROWS_IN_MEMORY, Change, Changes
 from fauna.shard.sqlite.transactions.locks import Blocked, Footprint, Range, Reference, Table, all_rows
 from fauna.shard.sqlite.transactions.snapshots import Snapshot
 from fauna.shard.sqlite.transactions.stale_reads import READS_MAX, StaleReads
@@ -469,11 +469,14 @@ class Transaction:
 
     def spill(self) -> None:
         """Move the changes to a file, and lock the tables that have many of them as a whole."""
+        self._lock_whole(_LISTED_BYTES_MAX)
+        self.changes.spill()
+
+    def _lock_whole(self, bytes_max: int) -> None:
         with self.engine.mutex:
             for mine in self.footprints.values():
-                if len(mine.changes) > _LISTED_ROWS_MAX or size_of_changes(mine.changes) > _LISTED_BYTES_MAX:
+                if len(mine.changes) > _LISTED_ROWS_MAX or size_of_changes(mine.changes) > bytes_max:
                     mine.become_whole()
-        self.changes.spill()
 
     # -- undoing and ending
 
@@ -528,6 +531,8 @@ class Transaction:
         if self.state is not OPEN:
             raise has_ended()
         self.leave()
+        if self.changes.spilled:
+            self._lock_whole(BYTES_IN_MEMORY)  # the commit reads the rows back, and should not have them twice
         if self.changes.tail or self.changes.spilled or self.counters or self.has_passed:
             return self.engine.commit(self)
         if self.footprints or self.waiters:
