@@ -29,7 +29,7 @@ def differences(source: Path, copy: Path) -> tuple[list[str], int]:
         original = apsw.Connection(str(file))
         configure(original)
         reader = BlockReader(original)
-        shard = SqliteShard(directory, number, callbacks=Callbacks(configure), threads=False, sync=lambda descriptor: None)
+        shard = SqliteShard(directory, number, callbacks=Callbacks(configure))
         [(database,)] = original.execute("SELECT value FROM fauna_meta WHERE key = 'database'")
         identify(shard, str(database), number)
         replay = Replay(shard)

@@ -328,8 +328,8 @@ def test_a_reader_that_has_gone_to_sleep_keeps_nobody_waiting(db: Database) -> N
     reader = open_reader(db, "start")
     assert len(reader.fetch(10)) == 10  # in the middle of a block of several parts
     for shard in node_of(db).storage.shards:
-        with shard.lasting_reads.none():
-            checkpointed = shard.writer.handle.connection.wal_checkpoint(mode=3)  # TRUNCATE: nobody may be reading the log
+        with shard.without_views(), shard.lasting_reads.none():
+            checkpointed = shard.file.handle.connection.wal_checkpoint(mode=3)  # TRUNCATE: nobody may be reading the log
         assert checkpointed[0] == 0
     db.execute("UPDATE t SET v = 'y' WHERE id < 5")
     assert len(drain(reader)) == 3001 - 10 + 5

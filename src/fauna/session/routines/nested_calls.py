@@ -123,6 +123,10 @@ def _restore_temporaries(session: State, names: Set[tuple[str, str]], tables: di
     """Replace the temporary tables with these names by `tables`, whose rows the undoing of the statement restores."""
     sessions, ids = session.instance.sessions, {table.id for table in tables.values()}
     sessions.temporaries_left[:] = [table for table in sessions.temporaries_left if table.id not in ids]
+    if session.remote is None:  # no undoing removes a table that the body has created
+        sessions.temporaries_left += [
+            each for name, each in session.temporaries.by_name.items() if name in names and each.id not in ids
+        ]
     session.temporaries.by_name = {name: each for name, each in session.temporaries.by_name.items() if name not in names} | tables
     session.scope_changed()
 

@@ -252,7 +252,7 @@ def test_a_crash_at_any_moment_leaves_every_row_once_and_the_next_start_goes_on(
         assert crashed.mover.wait(60)
         all_there(connect(crashed, "shop"))
         assert misplaced(crashed) == []
-        assert all(shard.prepared.gtrids() == [] for shard in crashed.storage.shards)
+        assert crashed.xids.prepared() == []
         crashed.close()
 
 
