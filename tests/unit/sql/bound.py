@@ -42,6 +42,8 @@ class Bench:
     def run(self, text: str) -> list[tuple[Any, ...]]:
         """The rows of a statement, as stored values."""
         result: Any = self.session.execute(text, inline=False)
+        if result.durable is not None:
+            result.durable.wait()
         rows = [tuple(row) for row in result.rows] if result.columns else []
         return rows
 
