@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.plan.query import QueryPlan
-from fauna.shard.searches import Search
 from fauna.shard.shard import Lookup, MatchCheck, Transaction
 from fauna.sql.distribute.place import spread_of
 
@@ -49,6 +48,7 @@ def _rowids(transaction: Transaction, check: MatchCheck) -> frozenset[int]:
     if check.chosen is not None:
         return check.chosen
     looking = replace(check, looks=True, also=())
-    lookup = Lookup(check.sql, Search(check.table, frozenset()))
+    lookup = Lookup(check.sql)  # the query itself locks its searches
+    lookup.tables = (check.table,)
     with closing(transaction.writer(SINGLE_SHARD).lock_query(lookup, check.params, match=looking, inline=False)) as rows:
         return frozenset([row[0] for row in rows if isinstance(row[0], int)])

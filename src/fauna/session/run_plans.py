@@ -375,6 +375,10 @@ def locked(session: State, plan: InsertPlan | ChangePlan) -> Transaction:
     if plan.sequences:
         session.sequences_ready(plan.sequences)
     session.executor.lock(transaction)
+    if session.remote is None and (plan.requirements.calls or isinstance(plan, InsertPlan) and plan.triggered):
+        # A body may run long before the first row is written, and DDL must not replace the table meanwhile.
+        for table in [each.table for each in plan.targets] if isinstance(plan, RowwisePlan) else [plan.table]:
+            transaction.writer(SINGLE_SHARD).claim(table.physical, (), inline=session.statement.inline)
     return transaction
 
 

@@ -429,7 +429,7 @@ def _counted(run: Running, result: Result) -> Result:
     """Account for a statement that has finished, except for reading its rows."""
     session = run.session
     if result.durable is not None:
-        result.durable.wait()  # with several shards, the next statement sees the commit only then
+        result.durable.wait()  # the next statement sees the commit only then
     run.durable = result.durable or run.durable
     if result.columns is None:
         run.affected += result.affected_rows
