@@ -10,9 +10,8 @@ import pytest
 from fauna.catalog.schema import Table
 from fauna.plan.distribution import Distribution, Gather, Route
 from fauna.plan.parameters import ShardStatement, parameters
-from fauna.plan.placement import RowPlace
 from fauna.plan.steps import GatherAndFinish, GatherFrom, OnOneShard, ReadStep, WriteOnShards, to_read, to_write
-from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan, UpdatePlan
+from fauna.plan.writing import DeletePlan, RowwiseDeletePlan, UpdatePlan
 
 SHARDS = 4
 TABLE = Table("shop", "user", 1, ())
@@ -79,30 +78,23 @@ def test_in_a_transaction_the_past_is_fetched_apart() -> None:
 # ── writes ──
 
 
-def insert(place: RowPlace | None, **more: Any) -> InsertPlan:
-    return InsertPlan(TABLE, (), (), None, "", place=place, **more)
-
-
 def update(**more: Any) -> UpdatePlan:
-    return UpdatePlan(TABLE, NOTHING, NOTHING, lambda args, supply: [], **more)
+    return UpdatePlan(TABLE, NOTHING, NOTHING, **more)
 
 
 def delete(**more: Any) -> DeletePlan:
-    return DeletePlan(TABLE, NOTHING, NOTHING, lambda args, supply: [], **more)
+    return DeletePlan(TABLE, NOTHING, NOTHING, **more)
 
 
 @pytest.mark.parametrize(
     ("plan", "args", "shards", "copies"),
     [
-        (insert(None), (), [0], False),
-        (insert(RowPlace(False, (0,), lambda key: 0)), (), [0, 1, 2, 3], False),
-        (insert(None, parents=("a foreign key",)), (), [0, 1, 2, 3], False),
         (update(), (5,), [0], False),
         (update(spread="HASH", route=keys), (5,), [1], False),
         (delete(spread="HASH", route=keys), (7, 5), [1, 3], False),
         (update(spread="HASH", route=anywhere), (5,), [0, 1, 2, 3], False),
         (delete(spread="BROADCAST"), (5,), [0, 1, 2, 3], True),
-        (RowwiseDeletePlan(NOTHING, (), lambda args, supply: []), (), [0, 1, 2, 3], False),
+        (RowwiseDeletePlan(NOTHING, ()), (), [0, 1, 2, 3], False),
     ],
 )
 def test_a_write_goes_to_the_shards_that_it_concerns(plan: Any, args: tuple[int, ...], shards: list[int], copies: bool) -> None:

@@ -35,6 +35,8 @@ class Database:
 
     def __call__(self, text: str) -> list[tuple[Any, ...]]:
         result: Any = self._session.execute(text, inline=False)
+        if result.durable is not None:
+            result.durable.wait()
         return [tuple(row) for row in result.rows] if result.columns else []
 
     def close(self) -> None:
