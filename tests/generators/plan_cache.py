@@ -125,6 +125,8 @@ def answer(session: Session, sql: str) -> object:
         while more.then is not None:
             more = more.then(inline=False)
             list(more.rows)
+        if more.durable is not None:
+            more.durable.wait()
     except SqlError as problem:
         # A syntax error quotes the text; of several values that do not fit their columns, either may be named.
         return problem.errno, problem.message if problem.errno != 1064 and " at row " not in problem.message else ""

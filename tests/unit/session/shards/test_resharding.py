@@ -119,8 +119,7 @@ def test_a_snapshot_reads_where_its_rows_were(node: Instance, session: Session) 
 
 
 @pytest.mark.parametrize("level", ["READ COMMITTED", "REPEATABLE READ"])
-def test_a_row_that_is_inserted_where_it_belongs_no_more_is_refused(node: Instance, session: Session, level: str) -> None:
-    """The row's slot moves to another shard between the INSERT and the COMMIT."""
+def test_a_slot_with_an_uncommitted_row_moves_after_the_commit(node: Instance, session: Session, level: str) -> None:
     writers = []
     for n in range(1000, 1020):
         writer = connect(node, "shop")
@@ -129,17 +128,13 @@ def test_a_row_that_is_inserted_where_it_belongs_no_more_is_refused(node: Instan
         ask(writer, f"INSERT INTO user (id, name) VALUES ({n}, 'later {n}')")
         ask(writer, f"INSERT INTO note (text) VALUES ('later {n}')")
         writers.append(writer)
-    reshard(session, "shards_move('0-8191', 1)")
-    outcomes = []
+    reshard(session, "shards_move('0-8191', 1)", wait=False)
+    assert not node.mover.wait(0.5)
     for writer in writers:
-        try:
-            ask(writer, "COMMIT")
-            outcomes.append(0)
-        except SqlError as problem:
-            outcomes.append(problem.errno)
-    assert set(outcomes) == {0, 1213}
+        ask(writer, "COMMIT")
+    assert node.mover.wait(60)
     assert misplaced(node) == []
-    done = outcomes.count(0)
+    done = len(writers)
     assert ask(session, "SELECT COUNT(*) FROM user WHERE name LIKE 'later%'") == [(done,)]
     assert ask(session, "SELECT COUNT(*) FROM note WHERE text LIKE 'later%'") == [(done,)]
 
