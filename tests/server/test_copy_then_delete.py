@@ -1,4 +1,4 @@
-"""A transaction that copies rows and then deletes them loses none, whatever another session commits in between."""
+"""A transaction that copies rows and then deletes them loses none, whatever another session tries in between."""
 
 import pymysql
 import pytest
@@ -42,11 +42,12 @@ def test_only_copied_rows_are_deleted(server, rows, between, conflicts, first, r
         mine.execute("BEGIN")
         mine.execute(first)
         assert mine.execute(f"INSERT INTO archive SELECT * FROM {rows}") == 2
-        other.execute(between)
-        if conflicts:
-            with pytest.raises(pymysql.MySQLError, match="1213"):
-                mine.execute(f"DELETE FROM {rows}{returning}")
-        else:
-            assert mine.execute(f"DELETE FROM {rows}{returning}") == 2
+        other.execute("SET innodb_lock_wait_timeout = 0")
+        try:
+            other.execute(between)
+            assert not conflicts
+        except pymysql.MySQLError as problem:
+            assert problem.args[0] == 1205  # the copy has locked what it has searched
+        assert mine.execute(f"DELETE FROM {rows}{returning}") == 2
         mine.execute("COMMIT")
         assert other.execute("SELECT 1 FROM t WHERE id = 3") == 1

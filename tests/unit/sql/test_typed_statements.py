@@ -39,6 +39,9 @@ class Asked:
         self.of.append(statement)
         return ShardStatement(type(statement).__name__, parameters(()))
 
+    def among_rowids(self, update: s.Update) -> ShardStatement:
+        return self.statement(update)
+
     def row_statement(self, statement: r.RowStatement) -> str:
         self.of.append(statement)
         return type(statement).__name__

@@ -156,18 +156,20 @@ def test_rows_that_somebody_has_written_are_waited_for(node: Instance, session: 
 
 
 def test_serializable_does_not_miss_what_comes_after_a_move(node: Instance, session: Session) -> None:
-    """The transaction has read that a row is absent; the slot moves, and the row is inserted on a shard that it has not read."""
+    """The transaction has read that a row is absent, and it stays absent although its slot is being moved."""
     writer = connect(node, "shop")
     ask(writer, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
     ask(writer, "START TRANSACTION")
     for n in range(5000, 5040):
         assert ask(writer, f"SELECT * FROM user WHERE id = {n}") == []
-    reshard(session, "shards_move('0-8191', 1)")
-    ask(session, "INSERT INTO user (id, name) VALUES " + ", ".join(f"({n}, 'n{n}')" for n in range(5000, 5040)))
-    with pytest.raises(SqlError, match="Deadlock"):
-        ask(writer, "INSERT INTO note (text) VALUES ('nobody was there')")
-        ask(writer, "COMMIT")
-    assert ask(session, "SELECT COUNT(*) FROM note") == [(2,)]
+    reshard(session, "shards_move('0-8191', 1)", wait=False)
+    node.mover.wait(1.0)
+    ask(session, "SET innodb_lock_wait_timeout = 0")
+    for n in range(5000, 5040):
+        with pytest.raises(SqlError, match="Lock wait timeout"):
+            ask(session, f"INSERT INTO user (id, name) VALUES ({n}, 'n{n}')")
+    ask(writer, "COMMIT")
+    assert node.mover.wait(60)
 
 
 def test_one_reshard_at_a_time_and_none_to_nowhere(node: Instance, session: Session) -> None:
@@ -270,8 +272,8 @@ def test_the_first_shard_gets_others(tmp_path: Path) -> None:
     ask(session, "DELETE FROM user WHERE id = -1")
     ask(writer, "COMMIT")
     assert node.mover.wait(60)
-    with pytest.raises(SqlError, match="Deadlock"):
-        ask(reader, "SELECT COUNT(*) FROM orders")
+    assert ask(reader, "SELECT COUNT(*) FROM user") == [(ROWS,)]  # its snapshot goes on
+    ask(reader, "COMMIT")
     for each in (session, reader, writer):
         all_there(each)
     assert misplaced(node) == []
