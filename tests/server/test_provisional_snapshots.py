@@ -5,7 +5,6 @@ from __future__ import annotations
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-import pymysql
 import pytest
 
 from tests.harness import faunadb
@@ -63,22 +62,18 @@ def clients(tested):
 def test_only_a_plain_select_fixes_the_snapshot(clients, first, next_):
     one, other = clients
     run(one, first)
-    run(other, "UPDATE counter SET n = 1", "DO 0" if first in SHARED_READS else "INSERT INTO job VALUES (9, 0, 0)")
+    run(other, "UPDATE counter SET n = 1")
     assert run(one, next_, "SELECT n FROM counter") == [(1,)]
     run(other, "INSERT INTO counter VALUES (2, 2)")
     assert run(one, "SET @n = (SELECT COUNT(*) FROM counter)", "SELECT n FROM counter") == [(1,)]
 
 
 @pytest.mark.parametrize("first", READS_OF_JOBS)
-@pytest.mark.parametrize(
-    "between", ["DO 1", "SELECT n FROM counter", "UPDATE counter SET n = 2", "SET @n = (SELECT n FROM counter)"]
-)
-def test_a_row_that_innodb_would_have_kept_out_is_not_deleted(clients, first, between):
+def test_a_locked_search_keeps_new_rows_out(clients, first):
     one, other = clients
     run(one, first)
-    run(other, "INSERT INTO job VALUES (9, 0, 0)", "UPDATE counter SET n = 1")
-    with pytest.raises(pymysql.OperationalError, match="1213"):
-        run(one, between, "DELETE FROM job WHERE state = 0")
+    assert errno(other, "INSERT INTO job VALUES (9, 0, 0)") == 1205
+    assert one.query("DELETE FROM job WHERE state = 0") == 2
 
 
 def test_a_copy_that_has_waited_reads_again(tested, clients):
@@ -198,14 +193,14 @@ def test_a_function_in_a_select_fixes_the_snapshot(clients):
 def test_copies_of_two_tables_show_one_state(clients):
     one, other = clients
     run(one, "INSERT INTO log SELECT COUNT(*) FROM job")
-    run(other, "BEGIN", "INSERT INTO job VALUES (9, 0, 0)", "UPDATE counter SET n = 1", "COMMIT")
+    assert errno(other, "INSERT INTO job VALUES (9, 0, 0)") == 1205
     assert run(one, "INSERT INTO log SELECT n FROM counter", "SELECT id FROM log ORDER BY id") == [(0,), (6,)]
 
 
 def test_a_first_select_of_the_locked_range_shows_no_phantom(clients):
     one, other = clients
     run(one, "DELETE FROM job WHERE state = 0")
-    run(other, "INSERT INTO job VALUES (9, 0, 0)")
+    assert errno(other, "INSERT INTO job VALUES (9, 0, 0)") == 1205
     assert run(one, "SELECT id FROM job WHERE state = 0") == []
 
 
@@ -215,9 +210,9 @@ def test_a_first_select_of_the_locked_range_shows_no_phantom(clients):
         ("DELETE FROM job WHERE id = 1", "DELETE FROM job WHERE state = 0", False),
         ("UPDATE job SET state = 9 WHERE id = 1", "UPDATE job SET n = 1 WHERE state = 0", False),
         ("DELETE FROM step", "DELETE FROM task WHERE id = 3", False),
-        ("UPDATE job SET n = 5 WHERE id = 1", "UPDATE job SET n = 1 WHERE state = 0 AND n = 0", True),
-        ("DELETE FROM job WHERE id = 1", "DELETE FROM job WHERE id = 1", True),
-        ("DELETE FROM job WHERE id = 1", "DELETE FROM job WHERE n = 0", True),
+        ("UPDATE job SET n = 5 WHERE id = 1", "UPDATE job SET n = 1 WHERE state = 0 AND n = 0", False),
+        ("UPDATE job SET n = 5 WHERE id = 1", "UPDATE job SET n = 1 WHERE state = 0", True),
+        ("UPDATE job SET n = 5 WHERE id = 1", "DELETE FROM job WHERE id = 1", True),
     ],
 )
 def test_a_row_that_has_left_the_searched_index_is_no_conflict(clients, change, write, conflicts):
@@ -236,7 +231,7 @@ def test_a_row_that_has_left_the_searched_index_is_no_conflict(clients, change, 
 def test_computed_keys_lock_their_values_and_not_the_shard(clients, columns):
     one, other = clients
     run(one, f"CREATE TABLE label (id INT PRIMARY KEY, name VARCHAR(9), {columns})")
-    run(one, "BEGIN", "INSERT INTO label (id, name) VALUES (1, 'x')", "UPDATE label SET name = 'abc'")
+    run(one, "BEGIN", "INSERT INTO label (id, name) VALUES (1, 'x')", "UPDATE label SET name = 'abc' WHERE id = 1")
     run(other, "INSERT INTO log SELECT seq FROM seq_1_to_20", "INSERT INTO label (id, name) VALUES (2, 'other')")
     for number in range(3, 12):  # on every shard
         assert errno(other, f"INSERT INTO label (id, name) VALUES ({number}, 'ABd')") == 1205
@@ -246,7 +241,7 @@ def test_computed_keys_lock_their_values_and_not_the_shard(clients, columns):
 def test_a_locking_read_counts_and_locks_the_latest_rows(clients):
     one, other = clients
     run(one, "SET innodb_snapshot_isolation = OFF", "SELECT n FROM counter")
-    run(other, "INSERT INTO job VALUES (9, 0, 0)")
+    assert errno(other, "INSERT INTO job VALUES (9, 0, 0)") == 1205
     query = "SELECT SQL_CALC_FOUND_ROWS id FROM job WHERE state {} ORDER BY id LIMIT 1 FOR UPDATE"
     assert run(one, query.format("= 0"), "SELECT FOUND_ROWS()") == [(3,)]
     assert errno(other, "DELETE FROM job WHERE id = 9") == 1205

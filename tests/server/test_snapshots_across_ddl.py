@@ -54,7 +54,7 @@ def must_ask_for_a_retry(client, *statements):
 def test_ddl_does_not_hide_a_write_conflict(clients, ddl, write):
     client, other = clients
     run(client, "BEGIN", "SELECT v FROM t")
-    run(other, "UPDATE t SET v = 70 WHERE id = 1", "DELETE FROM t WHERE id = 2", ddl)
+    run(other, "UPDATE t SET v = 70 WHERE id = 1", "DELETE FROM t WHERE id = 2", "SET lock_wait_timeout = 0", ddl)
     must_ask_for_a_retry(client, write)
 
 

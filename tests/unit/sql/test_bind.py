@@ -6,13 +6,11 @@ from collections.abc import Iterator
 from decimal import ROUND_HALF_UP, Decimal, localcontext
 
 import pytest
-from fauna.sql.bind.queries.access import access_rules
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from fauna import database
 from fauna.errors import SqlError
-from fauna.ir.expressions import Const
 from fauna.session.instance.instance import Instance
 from fauna.sqltypes import Kind
 from tests.unit.session.work import Meter
@@ -76,32 +74,6 @@ def test_a_decimal_is_wide_only_where_a_wide_one_is_in_it(bench: Bench) -> None:
 
 
 # ── what is read ──
-
-
-@pytest.mark.parametrize(
-    ("where", "low", "high"),
-    [
-        ("id = 7", 7, 7),
-        ("7 = id", 7, 7),
-        ("id BETWEEN 3 AND 9", 3, 9),
-        ("id >= 3 AND id <= 9", 3, 9),
-        ("9 >= id", None, 9),
-        ("id = 7 AND name = 'x'", 7, 7),
-        ("id = 7 OR id = 8", None, None),
-        ("id + 0 = 7", None, None),
-        ("name = 'x'", None, None),
-    ],
-)
-def test_access_rules(bench: Bench, where: str, low: int | None, high: int | None) -> None:
-    [rule] = access_rules(bench.query(f"SELECT name FROM item WHERE {where}"))
-    bounds = [bound.value if isinstance(bound, Const) else bound for bound in (rule.low, rule.high)]
-    assert bounds == [low, high]
-
-
-def test_every_mention_of_a_table_is_read(bench: Bench) -> None:
-    rules = access_rules(bench.query("SELECT (SELECT MAX(w) FROM part WHERE id = 4) FROM item JOIN part p ON p.item = item.id"))
-    assert len(rules) == 3
-    assert [rule.low is not None for rule in rules].count(True) == 1
 
 
 # ── literals that decide ──

@@ -269,6 +269,8 @@ class Transaction:
 
     def _enter(self, table: Table, *, shared: bool = False) -> Footprint:
         """Become a user of a table, whose definition then stays as it is."""
+        if self.snapshot is not None and table.name in self.snapshot.unreadable:
+            raise error("TABLE_DEF_CHANGED")
         if table.redefined_at > self._planned:
             self._plan_again()
         if self.engine.wanted:
