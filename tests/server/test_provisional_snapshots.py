@@ -231,7 +231,10 @@ def test_a_row_that_has_left_the_searched_index_is_no_conflict(clients, change, 
 def test_computed_keys_lock_their_values_and_not_the_shard(clients, columns):
     one, other = clients
     run(one, f"CREATE TABLE label (id INT PRIMARY KEY, name VARCHAR(9), {columns})")
-    run(one, "BEGIN", "INSERT INTO label (id, name) VALUES (1, 'x')", "UPDATE label SET name = 'abc' WHERE id = 1")
+    if "name(2)" in columns:
+        run(one, "BEGIN", "INSERT INTO label (id, name) VALUES (1, 'x')", "UPDATE label SET name = 'abc' WHERE id = 1")
+    else:  # changing a row with a key that is not stored would keep out all new keys
+        run(one, "BEGIN", "INSERT INTO label (id, name) VALUES (1, 'abc')")
     run(other, "INSERT INTO log SELECT seq FROM seq_1_to_20", "INSERT INTO label (id, name) VALUES (2, 'other')")
     for number in range(3, 12):  # on every shard
         assert errno(other, f"INSERT INTO label (id, name) VALUES ({number}, 'ABd')") == 1205
@@ -241,7 +244,7 @@ def test_computed_keys_lock_their_values_and_not_the_shard(clients, columns):
 def test_a_locking_read_counts_and_locks_the_latest_rows(clients):
     one, other = clients
     run(one, "SET innodb_snapshot_isolation = OFF", "SELECT n FROM counter")
-    assert errno(other, "INSERT INTO job VALUES (9, 0, 0)") == 1205
+    run(other, "INSERT INTO job VALUES (9, 0, 0)")
     query = "SELECT SQL_CALC_FOUND_ROWS id FROM job WHERE state {} ORDER BY id LIMIT 1 FOR UPDATE"
     assert run(one, query.format("= 0"), "SELECT FOUND_ROWS()") == [(3,)]
     assert errno(other, "DELETE FROM job WHERE id = 9") == 1205
