@@ -225,16 +225,21 @@ def test_a_row_that_has_left_the_searched_index_is_no_conflict(clients, change, 
         assert one.query(write) == 1
 
 
+_NOT_STORED = pytest.mark.xfail(strict=True, reason="a unique key that rows do not store is locked as a whole")
+
+
 @pytest.mark.parametrize(
-    "columns", ["size INT AS (LENGTH(name)) VIRTUAL UNIQUE", "UNIQUE (name(2))", "UNIQUE ((LOWER(LEFT(name, 2))))"]
+    "columns",
+    [
+        pytest.param("size INT AS (LENGTH(name)) VIRTUAL UNIQUE", marks=_NOT_STORED),
+        "UNIQUE (name(2))",
+        pytest.param("UNIQUE ((LOWER(LEFT(name, 2))))", marks=_NOT_STORED),
+    ],
 )
 def test_computed_keys_lock_their_values_and_not_the_shard(clients, columns):
     one, other = clients
     run(one, f"CREATE TABLE label (id INT PRIMARY KEY, name VARCHAR(9), {columns})")
-    if "name(2)" in columns:
-        run(one, "BEGIN", "INSERT INTO label (id, name) VALUES (1, 'x')", "UPDATE label SET name = 'abc' WHERE id = 1")
-    else:  # changing a row with a key that is not stored would keep out all new keys
-        run(one, "BEGIN", "INSERT INTO label (id, name) VALUES (1, 'abc')")
+    run(one, "BEGIN", "INSERT INTO label (id, name) VALUES (1, 'x')", "UPDATE label SET name = 'abc' WHERE id = 1")
     run(other, "INSERT INTO log SELECT seq FROM seq_1_to_20", "INSERT INTO label (id, name) VALUES (2, 'other')")
     for number in range(3, 12):  # on every shard
         assert errno(other, f"INSERT INTO label (id, name) VALUES ({number}, 'ABd')") == 1205
