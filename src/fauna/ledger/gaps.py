@@ -44,7 +44,7 @@ class GapRecorder:
         """Make exactly these tables be in a gap from this transaction on. A new gap starts at `start_us`."""
         self._changed |= self._open ^ table_ids
         for table_id in sorted(self._open - table_ids):
-            writer.write(_END, (self._shard.height + 1, table_id))  # the transaction holds the write lock
+            writer.write(_END, (self._shard.height + 1, table_id))  # the transaction is the only writer
         for table_id in sorted(table_ids - self._open):
             self._gaps.begin(table_id, start_us)
             writer.write(f"INSERT INTO {GAPS_TABLE} (table_id, start_us) VALUES (?1, ?2)", (table_id, start_us))

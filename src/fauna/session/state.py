@@ -389,7 +389,7 @@ class State:
         self.must_pass_read_only()
         if numbers and self.transactions.is_read_only:
             raise error("READ_ONLY_TRANSACTION")
-        if numbers and self.statement.inline:  # SETVAL, or running out of values, waits for the write lock
+        if numbers and self.statement.inline:  # SETVAL, or running out of values, waits for a commit
             raise MustMove
         for number in numbers:
             if not self.sequences.ready(number):

@@ -70,7 +70,7 @@ class DoesNotFit(FaunaError):
 
 
 class Applying(Protocol):
-    """A replay transaction, which holds the shard's write lock until `commit` or `rollback`.
+    """A replay transaction, which is the shard's only writer until `commit` or `rollback`.
 
     changed  the tables whose rows have changed so far
     """

@@ -134,7 +134,7 @@ class Pruning(Protocol):
     ) -> dict[str, int]:
         """Prune each named table's changes committed at or before its limit, and return their number per table.
 
-        `stop` is polled and `rest` is called between transactions. `watch` cancels the wait for the write lock; a timeout of
+        `stop` is polled and `rest` is called between transactions. `watch` cancels the wait for the file's lock; a timeout of
         that wait is error 1205.
         """
         ...

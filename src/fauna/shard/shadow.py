@@ -66,7 +66,7 @@ class AnyShadow(Protocol):
     copied: int
 
     def offer(self) -> None:
-        """Have the DDL script of the transaction that holds the write lock use the shadow.  A rollback withdraws the offer."""
+        """Have the DDL script of the exclusive transaction use the shadow.  A rollback withdraws the offer."""
         ...
 
     def close(self) -> None:

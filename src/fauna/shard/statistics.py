@@ -28,7 +28,7 @@ TableStatistics = Mapping[str, IndexStatistics]
 class Statistics(Protocol):
     """The planner statistics of one shard's file. They are not part of the chain, and never change a query's result.
 
-    Tables are given by their physical names.  Only `publish` takes the write lock."""
+    Tables are given by their physical names.  Only `publish` writes the shard's file."""
 
     def changed_rows(self) -> dict[str, int]:
         """Estimate how many rows of each table have changed since the last call."""

@@ -132,9 +132,9 @@ class Retention:
 
         at_once     as for `tables`
         stop, rest  called between transactions, to cancel and to pause
-        watch       interrupts the wait for a shard's write lock
+        watch       interrupts the wait for a shard's file
 
-        Raise error 1205 if a write lock cannot be acquired.
+        Raise error 1205 if a file stays busy.
         """
         pruned: list[PrunedTable] = []
         tables = self.tables(at_once=at_once, stop=stop)

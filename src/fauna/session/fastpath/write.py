@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def _writer(session: State, plan: QueryPlan | InsertPlan | UpdatePlan | DeletePlan) -> Any:
-    """Begin the statement and return the engine's statements; or None if more is due than running the plan."""
+    """Begin the statement and return its writer on the first shard, or None if the session needs the general path."""
     security, transactions, instance, storage = session.security, session.transactions, session.instance, session.storage
     if (
         plan.requirements.held_by is not security.granted_privileges or security.audited or session.table_locks.active
@@ -152,12 +152,12 @@ def choose(plan: object) -> Any:
         return None
     if isinstance(plan, InsertPlan):
         is_one_row = len(plan.rows) == 1 and plan.rows[0].values is not None and plan.selected is None
-        is_more = (
+        needs_more_steps = (
             plan.upsert or plan.replacement or plan.ignore or plan.triggered or plan.view_check or plan.reads_back or plan.parents
         )
         auto = plan.columns[plan.auto].sql_type if plan.auto >= 0 else None
-        is_wide = auto is not None and (auto.kind not in INTEGERS or auto.is_big_unsigned)
-        return insert if is_one_row and not (is_more or is_wide) and plan.place is None else None
+        has_unusual_counter = auto is not None and (auto.kind not in INTEGERS or auto.is_big_unsigned)
+        return insert if is_one_row and not (needs_more_steps or has_unusual_counter) and plan.place is None else None
     statement = plan.statement
     if not statement.is_pure or statement.reads_past:
         return None

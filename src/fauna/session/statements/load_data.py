@@ -242,7 +242,7 @@ class _Load:
         return replace(plan, ignore=not self.insert.replace)
 
     def _locked_with_current(self, plan: InsertPlan) -> tuple[InsertPlan, Transaction]:
-        """Take the write locks, and plan again under them if DDL on other tables has outdated the plan."""
+        """Begin the write, and plan again if DDL on other tables has outdated the plan."""
         session = self.session
         try:
             return plan, _locked(session, plan)
@@ -398,7 +398,7 @@ def _stoppable(found: Iterator[Any], context: StatementContext) -> Iterator[Any]
 
 
 def _locked(session: State, plan: InsertPlan) -> Transaction:
-    """Return the transaction with the write locks.  This thread waits, because the file is already being sent."""
+    """Begin the write, and return its transaction.  This thread waits, because the file is already being sent."""
     while True:
         try:
             return run_plans.locked(session, plan)

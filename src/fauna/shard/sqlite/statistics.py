@@ -1,6 +1,6 @@
 """Planner statistics in `sqlite_stat1` and `sqlite_stat4`, estimated from samples on a read connection.
 
-SQLite's ANALYZE is not used.  It reads whole indexes under the write lock, and it makes a histogram for every index, with which
+SQLite's ANALYZE is not used.  It reads whole indexes under the file's lock, and it makes a histogram for every index, with which
 SQLite prepares a statement again each time a parameter is bound.  Here only a skewed index pays that price: one in which a single
 value has most of the rows, so that no plan suits both that value and the others.
 """

@@ -11,7 +11,7 @@ UPDATE, DELETE, REWRITE. DDL, RESET and the server's own tables are kept forever
 
 This table is derived from the PRUNED entries and the times of their blocks. It is not sealed; verification checks it.
 
-Pruning runs in small transactions under the write lock. Each records the new start of the history together with the removal,
+Pruning runs in small transactions under the file's lock. Each records the new start of the history together with the removal,
 and row versions are deleted only afterwards.
 """
 
@@ -34,7 +34,7 @@ from fauna.shard.sqlite.parts import ShardParts
 from fauna.sqltypes import Stored
 
 LOCK_WAIT_S: Final = 5.0
-"""The time that a batch waits for the write lock. It then fails with error 1205 and is retried later."""
+"""The time that a batch waits for the file's lock. It then fails with error 1205 and is retried later."""
 _POLL_INTERVAL_S: Final = 0.1  # interval for polling `stop` while another thread prunes
 _BLOCKS_AT_ONCE: Final = 2_000
 _REWRITTEN_AT_ONCE: Final = 256
@@ -104,7 +104,7 @@ class Pruning:
     ) -> dict[str, int]:
         """Prune each named table's changes committed at or before its limit, and return their number per table.
 
-        `stop` is polled and `rest` is called between transactions. `watch` cancels the wait for the write lock; a timeout of
+        `stop` is polled and `rest` is called between transactions. `watch` cancels the wait for the file's lock; a timeout of
         that wait is error 1205.
         """
         pruned: dict[str, int] = {}

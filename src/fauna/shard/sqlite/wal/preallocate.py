@@ -21,7 +21,7 @@ _FREE_BYTES_MIN: Final = 256 << 20
 
 
 class WalPreallocator:
-    """The preallocator, used only under the write lock. `pages` is the log size at which the next extension is due."""
+    """The preallocator, used only under the file's lock. `pages` is the log size at which the next extension is due."""
 
     def __init__(self, log: Path) -> None:
         self._descriptor = os.open(log, os.O_RDWR | os.O_CLOEXEC)
