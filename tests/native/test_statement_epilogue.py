@@ -54,12 +54,12 @@ def wire(server):
         yield client, log
 
 
-@pytest.mark.parametrize(("text", "converted"), [(SELECT, 0), (INSERT, 1)])
-def test_embedded_general_path_then_fast_path(embedded, text, converted):
+@pytest.mark.parametrize("text", [SELECT, INSERT])
+def test_embedded_general_path_then_fast_path(embedded, text):
     db, log = embedded
     for key in (1, 2):
         db.execute(text.replace("?", "%s"), (key,))
-    assert log.take() == [Seen(text, 1), Seen(text, converted)]
+    assert log.take() == [Seen(text, 1), Seen(text, 0)]  # the flat path keeps no parameters
 
 
 def test_a_fast_path_that_falls_back_reports_once(embedded):
@@ -99,7 +99,7 @@ def test_prepared_general_path_then_fast_path(wire, text):
     for _ in range(3):
         execute(client, number, 1)
     send(client, "COMMIT")
-    assert log.take()[1:-1] == [Seen(text, 1)] * 3
+    assert log.take()[1:-1] == [Seen(text, 1), Seen(text, 0), Seen(text, 0)]
 
 
 def test_bulk_execution(embedded):

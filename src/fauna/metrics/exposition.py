@@ -8,7 +8,8 @@ import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final, NamedTuple
 
-from fauna.metrics.latency import Latencies
+from fauna.metrics.latency import count_below
+from fauna.native.library import Histogram
 from fauna.settings import VERSION
 
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
@@ -48,13 +49,13 @@ def _samples(value: float | Mapping[str, float], label: str) -> list[Sample]:
     return [Sample(value)]
 
 
-def histogram(name: str, about: str, values: Mapping[str, Latencies], label: str) -> Metric:
+def histogram(name: str, about: str, values: Mapping[str, Histogram], label: str) -> Metric:
     """Return a histogram of durations. `_seconds` is appended to its name."""
     samples: list[Sample] = []
     for value, latencies in values.items():
-        labels = {label: value}
-        samples += [Sample(latencies.count_below(us), {**labels, "le": str(us / 1e6)}, "_bucket") for us in _BOUNDS_US]
-        count = latencies.count
+        labels, buckets = {label: value}, latencies.buckets
+        samples += [Sample(count_below(buckets, us), {**labels, "le": str(us / 1e6)}, "_bucket") for us in _BOUNDS_US]
+        count = sum(buckets)
         samples += [Sample(count, {**labels, "le": "+Inf"}, "_bucket"), Sample(count, labels, "_count")]
         samples.append(Sample(latencies.total_us / 1e6, labels, "_sum"))
     return Metric(f"{name}_seconds", "histogram", about, samples)

@@ -22,13 +22,18 @@ static inline uint64_t monotonic_us(void) {
   return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 }
 
-/* Add a statement that began at `began_us` and ends now. Each power of two has four slots. */
+/* Each power of two has four slots. */
+static inline int slot_of(uint64_t us) {
+  int shift = us < 8 ? 0 : 61 - __builtin_clzll(us);
+  return us >> DURATION_BITS ? DURATION_SLOTS - 1 : 4 * shift + (int)(us >> shift);
+}
+
+/* Add a statement that began at `began_us` and ends now. */
 static inline void add_duration(Durations *self, uint64_t began_us) {
   uint64_t us = monotonic_us() - began_us;
   if (us == 0) us = 1; /* a read by key can take less than the clock's unit */
   if (us >> DURATION_BITS) us = (UINT64_C(1) << DURATION_BITS) - 1;
-  int shift = us < 8 ? 0 : 61 - __builtin_clzll(us);
-  atomic_fetch_add_explicit(&self->slots[4 * shift + (int)(us >> shift)], UINT64_C(1) << DURATION_SUM_BITS | us, memory_order_relaxed);
+  atomic_fetch_add_explicit(&self->slots[slot_of(us)], UINT64_C(1) << DURATION_SUM_BITS | us, memory_order_relaxed);
 }
 
 /* Empty the slots. Return a list of (mean microseconds, count), or NULL with an exception set. */

@@ -46,6 +46,9 @@ void *library_of(const char *module_name) {
 
 static int (*const parts[])(PyObject *) = {
     add_aggregates,
+    add_arguments,
+    add_histograms,
+    add_replies,
     add_blocks,
     add_changes,
     add_collations,

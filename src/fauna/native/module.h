@@ -21,6 +21,9 @@ void *library_of(const char *module_name);
 
 /* Each part registers its members with the module, and returns -1 with an exception set on failure. */
 int add_aggregates(PyObject *module);
+int add_arguments(PyObject *module);
+int add_histograms(PyObject *module);
+int add_replies(PyObject *module);
 int add_blocks(PyObject *module);
 int add_changes(PyObject *module);
 int add_collations(PyObject *module);

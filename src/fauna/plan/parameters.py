@@ -6,20 +6,24 @@ import json
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any
+from struct import Struct
+from typing import Any, Final
 
 import apsw
 
 from fauna.errors import SqlError, error
-from fauna.ir.expressions import DIRECT_MAX, BoundSelect, Const, ParamSource, SessionValue, Slot, Unchanged, ValueList
+from fauna.ir.expressions import DIRECT_MAX, BoundSelect, Const, ParamSource, SessionValue, Slot, ValueList
+from fauna.native.library import build_values
 from fauna.plan.context import current
 from fauna.shard.searches import Search
-from fauna.sqltypes import Stored
+from fauna.sqltypes import INT64_MAX, INT64_MIN, Stored
 
 # Any: a stored value, or an object that only our SQL functions understand.
 Supply = Callable[[str], Any]
 Build = Callable[[Sequence[Stored], Supply], Sequence[Any]]
 BuildOne = Callable[[Sequence[Stored], Supply], Any]
+_SOURCE: Final = Struct("4q")
+_ALWAYS_MADE: Final = _SOURCE.pack(-1, 0, 0, 0)
 
 
 class ConstantRefused(Exception):
@@ -50,13 +54,20 @@ def parameters(sources: Sequence[ParamSource]) -> Parameters:
     if len(sources) <= DIRECT_MAX and all(isinstance(s, Slot) and not s.convert and s.index == i for i, s in enumerate(sources)):
         count = len(sources)
         return Parameters(sources, lambda args, supply: args if len(args) == count else args[:count], count)
-    makers = [value_of(s) for s in sources]
-    if len(makers) > DIRECT_MAX:
-        direct, others = makers[:DIRECT_MAX], makers[DIRECT_MAX:]
-        return Parameters(
-            sources, lambda args, supply: [*[m(args, supply) for m in direct], gathered([m(args, supply) for m in others])]
-        )
-    return Parameters(sources, lambda args, supply: [make(args, supply) for make in makers])
+    build: Build = partial(build_values, b"".join(map(_packed, sources)), tuple(map(value_of, sources)))
+    if len(sources) <= DIRECT_MAX:
+        return Parameters(sources, build)
+    return Parameters(sources, lambda args, supply: [*(made := build(args, supply))[:DIRECT_MAX], gathered(made[DIRECT_MAX:])])
+
+
+def _packed(source: ParamSource) -> bytes:
+    """Tell `build_values` which argument a source takes, and which values of it need no conversion."""
+    if isinstance(source, Slot):
+        if not source.convert:
+            return _SOURCE.pack(source.index, 0, 0, INT64_MAX)
+        if (same := source.unchanged) is not None and same.steps == len(source.convert):
+            return _SOURCE.pack(source.index, max(same.low, INT64_MIN), min(same.high, INT64_MAX), min(same.characters, 1 << 32))
+    return _ALWAYS_MADE
 
 
 def assignments(params: Parameters, args: Sequence[Stored], supply: Supply) -> Sequence[Stored]:
@@ -130,31 +141,10 @@ def _whole_list(index: int, convert: Sequence[Callable[[Any], Any]], args: Seque
     return json.dumps(list(values), ensure_ascii=False, separators=(",", ":"))
 
 
-def _unless_unchanged(source: Slot, unchanged: Unchanged) -> BuildOne:
-    index, convert = source.index, source.convert
-    low, high, characters = unchanged.low, unchanged.high, unchanged.characters
-
-    def made(args: Sequence[Stored], supply: Supply) -> Stored:
-        value = args[index]
-        if type(value) is int:
-            if low <= value <= high:
-                return value
-        elif type(value) is str and len(value) <= characters and value.isascii():
-            return value
-        for function in convert:
-            value = function(value)
-        return value
-
-    return made
-
-
 def _slot_maker(source: Slot) -> BuildOne:
     index, convert = source.index, source.convert
     if not convert:
         return lambda args, supply: args[index]
-    unchanged = source.unchanged
-    if unchanged is not None and unchanged.steps == len(convert):
-        return _unless_unchanged(source, unchanged)
     if len(convert) == 1:
         only = convert[0]
         return lambda args, supply: only(args[index])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Protocol
 
+from fauna.native.library import result_set
 from fauna.sqltypes import ResultColumn
 
 
@@ -13,14 +14,36 @@ class PacketForm:
     format    a `fauna.native` `Format`
     sequence  the sequence id of the first row's packet
     sort      a `Sort`, or None to keep the order in which rows are read
+    head      the packets of the column definitions
     """
 
-    __slots__ = ("format", "sequence", "sort")
+    __slots__ = ("deprecate_eof", "format", "head", "sequence", "sort")
 
-    def __init__(self, format: Any, sequence: int) -> None:
+    def __init__(self, format: Any, sequence: int, head: bytes = b"", deprecate_eof: bool = False) -> None:
         self.format = format
         self.sequence = sequence
+        self.head = head
+        self.deprecate_eof = deprecate_eof
         self.sort: Any = None
+
+    def whole(self, rows: bytes, count: int, status: int, warnings: int) -> bytes:
+        """Return the result set that has these rows."""
+        return result_set(self.head, rows, self.deprecate_eof, self.sequence, count, status, warnings)
+
+
+class Replies(Protocol):
+    """The client of a statement that is a command of its own, whose reply therefore begins with sequence id 1.
+
+    tracks      its OK packets report changes of the session's state
+    repeatable  set to the columns of a query that a worker thread in C could have answered
+    """
+
+    tracks: bool
+    repeatable: tuple[ResultColumn, ...] | None
+
+    def first_form(self, columns: tuple[ResultColumn, ...]) -> PacketForm:
+        """Return the encoding of a result with these columns. Clients share it, so the caller sets `sort` for each use."""
+        ...
 
 
 class PacketForms(Protocol):
@@ -48,15 +71,8 @@ class PacketQuery:
         self.sql = ""
 
 
-class Packets:
-    """The encoded rows of a whole result: `count` packets, the first with the sequence id `sequence`."""
-
-    __slots__ = ("count", "data", "sequence")
-
-    def __init__(self, data: bytes, count: int, sequence: int) -> None:
-        self.data = data
-        self.count = count
-        self.sequence = sequence
+Packets = tuple[bytes, int]
+"""The encoded rows of a whole result, and their number."""
 
 
 class PacketSource(Protocol):

@@ -96,7 +96,11 @@ class ShardPrepared:
         statement = self._local_statements.find(number)
         if statement is None or statement.has_long_data or statement.cursor is not None:
             return None
-        if payload[0] != protocol.COM_STMT_EXECUTE or len(payload) > LONG_BYTES or commands.execute_head(payload)[1]:
+        if (
+            payload[0] != protocol.COM_STMT_EXECUTE
+            or not commands.EXECUTE_HEAD_BYTES <= len(payload) <= LONG_BYTES
+            or commands.execute_head(payload)[1]
+        ):
             return None
         return statement.params(payload, self._charsets.client, 0) if statement.param_count else []
 

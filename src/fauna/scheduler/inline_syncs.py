@@ -6,6 +6,7 @@ has other clients to serve meanwhile.
 
 from __future__ import annotations
 
+from collections import deque
 from time import monotonic
 from typing import Final
 
@@ -17,27 +18,28 @@ PAUSE_TIMES: Final = 50  # slow syncs then take at most 2 % of the loop's time
 
 
 class InlineSyncs:
-    """The streak of packets from one client. Another client waits for at most one sync, and then ends the streak."""
+    """The senders of the latest packets. Another client waits for at most one sync, and then ends a client's streak.
 
-    __slots__ = ("_client", "_resumes_s", "_streak")
+    received_from  notes the client of a packet
+    """
+
+    __slots__ = ("_resumes_s", "_senders", "received_from")
 
     def __init__(self) -> None:
-        self._client = self._streak = 0
+        self._senders: deque[int] = deque(maxlen=STREAK_MIN)
         self._resumes_s = 0.0
+        self.received_from = self._senders.append
 
-    def received_from(self, client: int) -> None:
-        if client == self._client:
-            self._streak += 1
-        else:
-            self._client, self._streak = client, 1
+    def is_alone(self, client: int) -> bool:
+        return self._senders.count(client) == STREAK_MIN
 
-    def sync_if_alone(self, client: int, commit: Ticket) -> None:
-        """Make a commit durable in this thread, unless other clients are active or the disk was slow recently."""
-        if client != self._client or self._streak < STREAK_MIN:
-            return
+    def sync(self, commit: Ticket) -> bool:
+        """Make a commit durable in this thread, unless the disk was slow recently. Return whether it is done."""
         began_s = monotonic()
-        if began_s >= self._resumes_s:
-            commit.sync_here()
-            took_s = monotonic() - began_s
-            if took_s > SLOW_SYNC_S:
-                self._resumes_s = began_s + took_s * PAUSE_TIMES
+        if began_s < self._resumes_s:
+            return False
+        commit.sync_here()
+        took_s = monotonic() - began_s
+        if took_s > SLOW_SYNC_S:
+            self._resumes_s = began_s + took_s * PAUSE_TIMES
+        return commit.done()

@@ -29,6 +29,8 @@ class PlanCache:
     def __init__(self, plans_max: int) -> None:
         self.texts = ParseCache()
         self._plans: BoundedCache[tuple[str, int], list[CachedPlan]] = BoundedCache(plans_max)
+        self.variants = self._plans.get
+        """Returns the plans of a digest and a scope, or None. Each is valid only for the texts that it `serves`."""
         self._past: BoundedCache[tuple[str, int], list[CachedPlan]] = BoundedCache(plans_max)  # for historical queries
         self.settings: BoundedCache[tuple[str, int], tuple[tuple[ast.SetSystemVariable, ...] | None]] = BoundedCache(plans_max)
         """The settings of SET STATEMENT … FOR, by digest and parser flags; `(None,)` for any other text."""

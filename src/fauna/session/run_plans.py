@@ -36,7 +36,7 @@ from fauna.session.fastpath.row_stream import PacketRows
 from fauna.session.function_calls import begin_calls, must_not_be_used
 from fauna.session.privileges.check import must_hold_all
 from fauna.session.read_ahead import buffered_rows
-from fauna.session.status.session_counters import change_of
+from fauna.session.status.session_counters import change_of, rows_matched
 from fauna.session.triggers import Firing, atomic_with_triggers
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
 from fauna.shard.shard import LATEST, Rows, Transaction
@@ -295,7 +295,7 @@ def _in_c(
 def _in_packets(session: State, plan: QueryPlan, packets: Packets, context: StatementContext, args: Args) -> Result:
     diagnostics = session.diagnostics
     diagnostics.row_count = -1
-    diagnostics.found_rows = plan.found_rows(packets.count, args, session.supply)
+    diagnostics.found_rows = plan.found_rows(packets[1], args, session.supply)
     diagnostics.keep_insert_id(context)
     result = Result(plan.columns, None, warnings=context.warnings_count, status=session.status, ready=True)
     result.packets = packets
@@ -491,7 +491,7 @@ def changed(session: State, plan: ChangePlan, context: StatementContext, counts:
     session.diagnostics.keep_insert_id(context)
     if not updates:
         return finished(session, counts, "", plan.returning if isinstance(plan, (DeletePlan, RowwiseDeletePlan)) else None)
-    info = f"Rows matched: {counts.matched}  Changed: {counts.changed}  Warnings: {context.warnings_count}"
+    info = rows_matched(counts.matched, counts.changed, context.warnings_count)
     if context.insert_id is not None:
         counts.insert_id = context.insert_id
     return finished(session, counts, info, None)

@@ -13,17 +13,18 @@ from fauna.access.privileges import RequiredPrivilege
 from fauna.access.secrets.hashes import HashesPending
 from fauna.errors import SqlError, error
 from fauna.metrics.engine_counters import StatementStats
+from fauna.native.library import split_literals
 from fauna.parser import Parsed, ast, parse
 from fauna.parser.long_literals import Charset, LongText, extract_long_literals
 from fauna.parser.multi_statements import split_statements
-from fauna.parser.normalize import Normalized, normalize
+from fauna.parser.normalize import Normalized, first_row, normalize
 from fauna.parser.privilege_words import DECRYPT
 from fauna.plan.parameters import ConstantRefused
 from fauna.plan.plan import CachedPlan, Plan
 from fauna.plan.query import QueryPlan
 from fauna.result import LocalInfile, Result
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
-from fauna.result.packets import PacketForms, PacketQuery
+from fauna.result.packets import PacketForms, PacketQuery, Replies
 from fauna.session import lifecycle, run_plans, system_time
 from fauna.session.accounts import dumped_system_tables
 from fauna.session.arguments import BulkRow
@@ -36,11 +37,11 @@ from fauna.session.ddl import lost_temporary_tables, run_ddl
 from fauna.session.digest_plans import MustPlanRowsTogether, insert_plans, literals_at, plan_key, plan_of
 from fauna.session.embedded_shards import EmbeddedShards
 from fauna.session.failures import failed, without_secrets_in_error
-from fauna.session.fastpath import write
 from fauna.session.fastpath.bulk_insert import CHARACTERS_MIN, BulkInsert, bulk_insert
+from fauna.session.fastpath.choice import path_of
+from fauna.session.fastpath.flat_path import FlatPath, GaveUp
 from fauna.session.fastpath.offload import OffloadedPlan, count_offloaded, offload_socket, prepared_read, text_read
-from fauna.session.fastpath.select import select
-from fauna.session.fastpath.transaction_control import WORDS_CHARACTERS_MAX, of_savepoint, of_words
+from fauna.session.fastpath.transaction_control import PATHS, of_text
 from fauna.session.long_planning import LONG_CHARACTERS, preparing, scanned
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.prepared_statements import PreparedStatements
@@ -84,7 +85,7 @@ class Attempt(NamedTuple):
     """A failed first attempt.  saved: the variables before it.  failures: its exception, which is taken out to avoid a cycle."""
 
     saved: Saved
-    failures: list[Exception]
+    failures: list[BaseException]
 
 
 class Session(State):
@@ -96,6 +97,8 @@ class Session(State):
         self.executor = local if self.remote is None else RemoteRows(self, self.remote, local)
         self.security.may_decrypt = partial(may_decrypt, self)
         self.named = self.prepared = PreparedStatements(self)
+        self._flat = FlatPath(self)
+        self._cached = instance.plans.variants
         self._closed = False
         self.called_again = False  # the next call repeats the previous statement
         if client.database:
@@ -121,31 +124,63 @@ class Session(State):
 
     def execute(self, text: str, *, inline: bool) -> Result | LocalInfile:
         """Run one statement.  After MustWait or MustMove, nothing was done and the caller repeats the call."""
-        running = self._begin(text, (), inline)
-        normalized: Normalized | None = None
+        return self.answer(text, inline, None)  # type: ignore[return-value]
+
+    def answer(self, text: str, inline: bool, replies: Replies | None) -> bytes | Result | LocalInfile:
+        """Do `execute`. With `replies`, the statement is a command of its own, and its whole reply may be returned instead."""
+        normalized, scope = None, self.scope
+        try:
+            if type(text) is not str or len(text) > LONG_CHARACTERS or self.scope_is_old:
+                found = None
+            elif (found := split_literals(plain := text.strip(" \t\r\n;"))) is None:
+                if len(text) < CHARACTERS_MIN or first_row(text, scope.flags) is None:
+                    normalized = normalize(text, scope.flags)
+                if normalized is not None and normalized.rows == 1 and not normalized.more:
+                    found, plain = normalized[:2], normalized.text
+            if found is not None:
+                digest, args = found
+                if (variants := self._cached((digest, scope.key))) is not None:
+                    for cached in variants:
+                        if not (cached.pinned or cached.widths or cached.spelling) or cached.serves(args, plain):
+                            plan = cached.plan
+                            if (path := plan.path[0] if plan.path else path_of(plan)) is not None:
+                                return self._flat.run(path, plan, args, text, digest, inline, replies)
+                            break
+                elif (words := of_text(text)) is not None:
+                    return self._flat.run(PATHS[type(words)], words, (), text, text, inline, replies)
+            running, failures = None, []
+        except GaveUp as flat:
+            running, failures = flat.statement, flat.failures
+        return self._execute(running or self._begin(text, (), inline), normalized, failures)
+
+    def _execute(self, running: Statement, normalized: Normalized | None, failures: list[BaseException]) -> Result | LocalInfile:
+        """Run a text on the general path.  normalized: None if that is not known.  failures: that of the flat path, if any."""
+        text, inline = running.text, running.inline
         try:
             scope = self.scope
             if self.scope_is_old or scope.catalog is not self.storage.catalog:
-                scope = self.current_scope()
-            words = of_words(text) if len(text) <= WORDS_CHARACTERS_MAX else None
-            if words is None and text.startswith(("SAVEPOINT ", "RELEASE ")):
-                words = of_savepoint(text)
-            if words is not None:
+                scope, normalized = self.current_scope(), None
+            if (words := of_text(text)) is not None:
+                if failures:
+                    raise failures.pop()
                 return dispatch.run(self, words)
             if not inline and type(text) is LongText:
                 text = self.statement.text = text.for_definitions(scope.flags)
-            if len(text) >= CHARACTERS_MIN and text.lstrip()[:1] in "iIrR/-#" and type(text) is str:
+            if len(text) >= CHARACTERS_MIN and text.lstrip()[:1] in "iIrR/-#" and type(text) is str and not failures:
                 listed = bulk_insert(self, text)
                 if listed is not None:
                     running.digest, normalized = listed.digest, listed.template
                     return self._run_listed(listed)
-            normalized = (
-                normalize(text, scope.flags) if len(text) <= LONG_CHARACTERS else scanned(self, normalize, text, scope.flags)
-            )
+            if normalized is None and len(text) <= LONG_CHARACTERS:
+                normalized = normalize(text, scope.flags)
+            elif normalized is None:
+                normalized = scanned(self, normalize, text, scope.flags)
             try:
                 if normalized is None:
                     return self._run_text(text, None)
                 digest = running.digest = normalized.digest
+                if failures:
+                    return self._run_normalized(normalized, Attempt(self.variables.save(), failures))
                 plan = self.instance.plans.find(digest, scope.key, normalized)
                 if plan is None:
                     is_past = self.instance.plans.find_past(digest, scope.key)
@@ -225,22 +260,16 @@ class Session(State):
         running = self.statement
         if running.wide or running.constants_by_row:
             return guarded(source, None)
-        saved, used = None, running.used
+        saved, used = self.variables.save(), running.used
         try:
-            if not plan.path:
-                plan.path.append(select if type(plan) is QueryPlan and plan.in_c else write.choose(plan))
-            if (path := plan.path[0]) is not None:
-                result: Result = path(self, plan, args)
-                return result
-            saved = self.variables.save()
             return run_plans.run(self, plan, args, self.packet_forms)
         except Exception as problem:  # noqa: BLE001 (`guarded` raises it again)
             running.used = used
-            return guarded(source, Attempt(saved or self.variables.save(), [problem]))
+            return guarded(source, Attempt(saved, [problem]))
 
     def _run_normalized(self, normalized: Normalized, first: Attempt | None = None, parsed: Parsed | None = None) -> Result:
         """Run a normalized statement.  `parsed` is its syntax tree, if that is already known."""
-        if normalized.rows > 1 or normalized.more:
+        if first is None and (normalized.rows > 1 or normalized.more):
             return self._run_rows(normalized)
         try:
             return self._guarded(
@@ -330,7 +359,7 @@ class Session(State):
             self.variables.restore(saved)
             raise
 
-    def _attempts[Found](self, attempt: Callable[[], Found], saved: Saved, failures: list[Exception]) -> Found:
+    def _attempts[Found](self, attempt: Callable[[], Found], saved: Saved, failures: list[BaseException]) -> Found:
         statement = self.statement
         used = statement.used
         for wanted in range(REPLANS_MAX):
@@ -389,6 +418,7 @@ class Session(State):
     # ── prepared statements ──
 
     def prepare(self, text: str) -> PreparedStatement:
+        self._flat.close()
         if self.security.restricted:
             check_restrictions(self, text, again=True)
         try:
@@ -400,6 +430,7 @@ class Session(State):
 
     def refused(self, text: str, problem: SqlError) -> None:
         """Record a statement that has failed before it could begin, in the diagnostics, the counters and the audit trail."""
+        self._flat.close()
         before, self.statement = self.statement, Statement(text, (), False, time())
         try:
             self.statement.errno = problem.errno
@@ -412,8 +443,7 @@ class Session(State):
             self.statement = before
 
     def execute_prepared(self, statement_id: int, params: Params, *, inline: bool) -> Result | LocalInfile:
-        statement = self.prepared.must_get(statement_id, "mysqld_stmt_execute")
-        return self._run_begun(self._begin(statement.text, params, inline), statement, params, inline, 1)
+        return self.run_prepared(self.prepared.must_get(statement_id, "mysqld_stmt_execute"), params, inline=inline)
 
     def prepared_read(self, statement_id: int, columns: tuple[ResultColumn, ...], query: PacketQuery) -> OffloadedPlan | None:
         """Return the plan that `offload_socket` uses for a statement that has returned these columns."""
@@ -451,7 +481,27 @@ class Session(State):
 
     def run_prepared(self, statement: PreparedStatement, params: Params, *, inline: bool) -> Result | LocalInfile:
         """Execute with bound parameters."""
-        return self._run_begun(self._begin(statement.text, params, inline), statement, params, inline, 1)
+        return self.answer_prepared(statement, params, inline, None)  # type: ignore[return-value]
+
+    def answer_prepared(
+        self, statement: PreparedStatement, params: Params, inline: bool, replies: Replies | None
+    ) -> bytes | Result | LocalInfile:
+        """Do `run_prepared`, with `replies` as in `answer`."""
+        plan, text, scope = statement.last_plan, statement.text, self.scope
+        try:
+            if plan is None:
+                if (words := of_text(text)) is not None:
+                    return self._flat.run(PATHS[type(words)], words, (), text, text, inline, replies)
+            elif statement.last_scope == scope.key and statement.home in (scope.home, None):
+                types, args = zip(*params) if params else ((), ())  # noqa: B905 (they are pairs)
+                if types == statement.last_types and (path := plan.path[0] if plan.path else path_of(plan)) is not None:
+                    return self._flat.run(path, plan, args, text, text, inline, replies)
+            running, failures = None, []
+        except GaveUp as flat:
+            running, failures = flat.statement, flat.failures
+        running = running or self._begin(text, params, inline)
+        running.params = params
+        return self._run_begun(running, statement, params, inline, 1, failures)
 
     def run_named(self, statement: PreparedStatement, params: Params) -> Result | LocalInfile:
         """Run a statement for EXECUTE.  It shares the enclosing statement's pending KILL and time limit."""
@@ -463,12 +513,17 @@ class Session(State):
         return self._run_begun(self.statement, statement, params, inline, 0)
 
     def _run_begun(
-        self, running: Statement, statement: PreparedStatement, params: Params, inline: bool, count: int
-    ) -> Result | LocalInfile:
+        self, running: Statement, statement: PreparedStatement, params: Params, inline: bool, count: int,
+        failures: list[BaseException] | None = None,
+    ) -> Result | LocalInfile:  # fmt: skip
         try:
             scope = self.scope
             if self.scope_is_old or scope.catalog is not self.storage.catalog:
                 scope = self.current_scope()
+            if failures:
+                if type(statement.statement) not in CACHED:
+                    raise failures.pop()
+                return self._run_again(statement, Attempt(self.variables.save(), failures))
             if statement.home is not None and statement.home != scope.home:
                 with self.prepared.at_home(statement.home):
                     if type(statement.statement) in CACHED:
@@ -549,6 +604,7 @@ class Session(State):
 
     def field_list(self, table: str, wild: str) -> tuple[ResultColumn, ...]:
         """Return the columns for COM_FIELD_LIST."""
+        self._flat.close()
         if self.database is None:
             raise error("NO_DB")
         query = ast.Select((ast.SelectItem(ast.Star(), None, "*"),), ast.NamedTable(ast.TableName(table)))

@@ -23,12 +23,13 @@ class Watch:
     stats         those of the running or latest statement; passed to `worked` when the next one starts
     counts_stats  false if the statistics would reveal rows that the session may not see
     memory_max    max_statement_memory, in bytes; 0 for no limit
+    is_used       a statement that has neither waited nor had a time limit has left something to `clear`
     must_yield    tells whether the running work should stop as if interrupted; the code that sets it handles the error
     """
 
     __slots__ = (
         "_adding", "counts_stats", "deadline_s", "stats", "interrupted", "stop_waiting", "waited", "worked",
-        "_held", "_lists", "_unmeasured", "_used", "memory_max", "must_yield",
+        "_held", "_lists", "_unmeasured", "_used", "memory_max", "must_yield", "is_used",
     )  # fmt: skip
 
     def __init__(self, memory_max: int = 0) -> None:
@@ -37,7 +38,7 @@ class Watch:
         self._lists: dict[tuple[int, int], tuple[int, int]] | None = None  # (thread, list) -> (last position, bytes so far)
         self._unmeasured = 0
         self._used = 0  # process memory at the last measurement; 0: none in this statement
-        self.interrupted = False
+        self.interrupted = self.is_used = False
         self.must_yield: Callable[[], bool] | None = None
         self.deadline_s = 0.0  # on time.monotonic(); 0: none
         self.stop_waiting: Callable[[], None] | None = None  # while a lock is waited for
@@ -60,7 +61,7 @@ class Watch:
 
     def interrupt(self) -> None:
         """Stop the running statement, or its wait for a lock, with error 1317.  Any thread may call it."""
-        self.interrupted = True
+        self.interrupted = self.is_used = True
         stop_waiting = self.stop_waiting
         if stop_waiting is not None:
             stop_waiting()
@@ -69,7 +70,7 @@ class Watch:
         """Reset the state for a new statement."""
         if self.stats is not None:
             self.report_stats()
-        self.interrupted = False
+        self.is_used = self.interrupted = False
         self.stop_waiting = None
         self._held = self._unmeasured = self._used = 0
         self._lists = None
@@ -81,6 +82,7 @@ class Watch:
             return
         with self._adding:
             stats = self.stats
+            self.is_used = True
             self.stats = more if stats is None else stats.plus(more)
 
     def report_stats(self) -> None:
@@ -101,7 +103,7 @@ class Watch:
         Frees are not reported, so a statement is charged with the process's growth, as far as its values explain it.
         """
         reason = self.stop_reason()
-        self._unmeasured += size
+        self._unmeasured, self.is_used = self._unmeasured + size, True
         if reason is None and self._unmeasured >= _MEASURED_BYTES and self.memory_max:
             before, self._used = self._used, used_bytes()
             if before:
@@ -116,7 +118,7 @@ class Watch:
 
         Items arrive in their order, so a position that does not increase starts the next row or call."""
         if self._lists is None:
-            self._lists = {}
+            self._lists, self.is_used = {}, True
         key = threading.get_ident(), number
         last, total = self._lists.get(key, (-1, 0))
         total = total + size if place > last else size

@@ -9,10 +9,11 @@ import os
 import time
 from array import array
 from collections.abc import Sequence
+from operator import sub
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from fauna.metrics.latency import Latencies
+from fauna.metrics.latency import percentile_us
 
 if TYPE_CHECKING:
     from fauna.session.instance.instance import Instance
@@ -71,15 +72,13 @@ class Series:
 
 
 def _percentiles_ms(now: Sequence[int], before: Sequence[int]) -> list[float | None]:
-    interval = Latencies()
-    interval.buckets = [new - old for new, old in zip(now, before, strict=True)]
-    interval.max_us = 1 << 62  # the longest duration in the interval is not known
-    return [interval.percentile_us(percent) / 1000 if interval.count > 0 else None for percent in (50, 99)]
+    interval = list(map(sub, now, before, strict=True))
+    return [percentile_us(interval, percent) / 1000 if any(interval) else None for percent in (50, 99)]
 
 
 def _reading(instance: Instance, stores_data: bool) -> Reading:
     digests = instance.sessions.digests
-    buckets = [sum(each) for each in zip(*[kind.buckets for kind in digests.by_kind.values()], strict=True)]
+    buckets = list(map(sum, zip(*[kind.buckets for kind in digests.by_kind.values()], strict=True)))
     commits = sum(shard.paging().commits for shard in instance.storage.shards) if stores_data else None
     disk_bytes = _size_of(instance.settings.data) if stores_data else None
     return Reading(sum(buckets), digests.errors, commits, buckets, len(instance.sessions), disk_bytes, _resident_bytes())

@@ -116,11 +116,8 @@ _INT_SHORT: Final = Struct("<IH")
 EXECUTE_HEAD_BYTES: Final = 10
 
 
-def execute_head(payload: bytes) -> tuple[int, int]:
-    """Return the statement id and cursor flags of a COM_STMT_EXECUTE."""
-    if len(payload) < EXECUTE_HEAD_BYTES:
-        raise malformed("COM_STMT_EXECUTE is too short")
-    return payload[1] | payload[2] << 8 | payload[3] << 16 | payload[4] << 24, payload[5]
+execute_head: Final = Struct("<xIB").unpack_from
+"""Return the statement id and cursor flags of a COM_STMT_EXECUTE that has at least `EXECUTE_HEAD_BYTES`."""
 
 
 def bulk_head(payload: bytes) -> tuple[int, int]:

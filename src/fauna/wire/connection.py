@@ -11,6 +11,7 @@ import asyncio
 import logging
 import ssl
 from collections.abc import Callable
+from struct import Struct
 from typing import Any, Final, Protocol, cast
 
 from fauna.access.passwords import new_nonce
@@ -37,6 +38,7 @@ from fauna.wire.traffic import bytes_of
 log = logging.getLogger("fauna")
 WRITE_BUFFER_HIGH: Final = 512 * 1024
 _QUIT_BYTES: Final = 5
+_header: Final = Struct("<I").unpack_from
 
 
 class Server(Protocol):
@@ -88,6 +90,7 @@ class Connection(asyncio.Protocol):
         self.on_writable: Callable[[], None] | None = None
         self.since = server.loop.time()
         self._inline_syncs = server.inline_syncs
+        self._received_from = server.inline_syncs.received_from
         self._note_commit = server.workers.note_commit
 
     # --- the socket ------------------------------------------------------------------------------------------------
@@ -114,27 +117,24 @@ class Connection(asyncio.Protocol):
         except Exception as problem:  # noqa: BLE001 (logged; the client is told 1105)
             self.broken(problem)
 
-    def sync_if_alone(self, commit: Ticket) -> None:
-        """Sync a commit on the loop if no other client, and no further command of this one, would wait for that."""
+    def sync_if_alone(self, commit: Ticket) -> bool:
+        """Sync a commit on the loop, unless another client or a further command would wait for that. Return whether it has."""
         self._note_commit(self.connection_id)
-        if not self.incoming.reader.buffered():
-            self._inline_syncs.sync_if_alone(self.connection_id, commit)
+        syncs = self._inline_syncs
+        return syncs.is_alone(self.connection_id) and not self.incoming.reader.buffered() and syncs.sync(commit)
 
     def _left_by_thread(self, data: bytes) -> None:
         self.data_received(data, is_unwrapped=True)
 
     def data_received(self, data: bytes, is_unwrapped: bool = False) -> None:
-        self._inline_syncs.received_from(self.connection_id)
+        self._received_from(self.connection_id)
         try:
             if self._unwrap is not None and not is_unwrapped:
                 data = self._unwrap(data)
             size = len(data) - 4
             incoming = self.incoming
-            if (
-                incoming.run_single_packet
-                and 0 < size <= incoming.straight_bytes_max
-                and data[0] | data[1] << 8 | data[2] << 16 | data[3] << 24 == size  # its length, and sequence id 0
-            ):
+            # The header must have the length of all the rest, and sequence id 0.
+            if incoming.run_single_packet and 0 < size <= incoming.straight_bytes_max and _header(data)[0] == size:
                 incoming.commands += 1
                 incoming.dispatch(data[4:])
             elif data:

@@ -15,13 +15,12 @@ from fauna.wire.cursors import Cursors
 from fauna.wire.infile import InfileTransfer
 from fauna.wire.prepared_statement import PreparedStatement
 from fauna.wire.protocol import SERVER_MORE_RESULTS_EXISTS
-from fauna.wire.replies import ResultFormat
 from fauna.wire.row_sender import RowSender
 from fauna.wire.rows import RowStream
 
 
 class Execution:
-    """The executor of a client's statements. Callers set these fields before running a statement:
+    """The executor of a client's statements, its `PacketForms` and its `Replies`. Callers set these fields before a statement:
 
     formats     the result formats of the protocol in use
     cursor_for  the prepared statement whose rows are buffered for COM_STMT_FETCH
@@ -32,7 +31,10 @@ class Execution:
         self.formats = charsets.text
         self.cursor_for: PreparedStatement | None = None
         self._reply = reply
-        self._packed: ResultFormat | None = None  # of the last `packet_form`
+        self._form: PacketForm  # the last `packet_form`
+        self._deprecate_eof = reply.deprecate_eof
+        self.tracks = reply.tracks
+        self.repeatable: tuple[ResultColumn, ...] | None = None
         self._charsets = charsets
         self._cursors = cursors
         self._rows = RowSender(reply, self.run)
@@ -42,10 +44,19 @@ class Execution:
         """Return the packet encoding for the running statement's rows, or None if they are not sent immediately."""
         if self.cursor_for is not None:
             return None
-        reply = self._reply
-        known = self._packed = self.formats.known.get(id(columns)) or self.formats.of(columns)
-        format = known.in_c or known.native()
-        return PacketForm(format, reply.sequence + len(columns) + (1 if reply.deprecate_eof else 2))
+        self._form = self.formats.of(columns).form(self._reply.sequence, self._deprecate_eof)
+        return self._form
+
+    def first_form(self, columns: tuple[ResultColumn, ...]) -> PacketForm:
+        known = self.formats.known.get(id(columns)) or self.formats.of(columns)
+        form = known.first_forms[self._deprecate_eof]
+        if form is None:
+            form = known.first_forms[self._deprecate_eof] = known.form(1, self._deprecate_eof)
+        return form
+
+    def take_repeatable(self) -> tuple[ResultColumn, ...]:
+        columns, self.repeatable = self.repeatable or (), None
+        return columns
 
     def run(self, execute: Callable[..., Result | LocalInfile]) -> None:
         """Run `execute(inline=…)` inline or in a worker thread, and send its result."""
@@ -74,14 +85,11 @@ class Execution:
         reply = self._reply
         packets, more = result.packets, SERVER_MORE_RESULTS_EXISTS if reply.following else 0
         if packets is not None:
-            assert self._packed is not None and self._packed.columns is result.columns
-            reply.connection.write(self._packed.around(packets, reply.sequence, result.status | more, result.warnings))
-            reply.end_result(packets.sequence + packets.count + 1)
+            reply.connection.write(self._form.whole(*packets, result.status | more, result.warnings))
+            reply.end_result(self._form.sequence + packets[1] + 1)
             return
         if result.durable is not None:
-            if not result.durable.done():
-                reply.connection.sync_if_alone(result.durable)
-            if not result.durable.done():
+            if not (result.durable.done() or reply.connection.sync_if_alone(result.durable)):
                 reply.wait_for(result.durable, self.send_result, result)
                 return
             result.durable.check()

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from functools import lru_cache
+from collections.abc import Callable, Sequence
+from functools import lru_cache, partial
 from typing import Final
 
-from fauna.native.library import Format
+from fauna.native.library import Format, packet_params
 from fauna.parser.normalize import INT32, STRING
 from fauna.parser.text_template import FIXED_INT32, FIXED_STRING
 from fauna.session.charset import Charset
@@ -19,7 +19,7 @@ from fauna.wire.protocol import (
     MYSQL_TYPE_SHORT,
     MYSQL_TYPE_TINY,
 )
-from fauna.wire.row_codec import BYTE_KINDS, CHAR_KINDS, TEXT_TYPES, CellEncoder
+from fauna.wire.row_codec import BYTE_KINDS, CHAR_KINDS, TEXT_TYPES, CellEncoder, Param, param_decoder, string_param
 
 UNKNOWN: Final = b"?\0"
 """The kind of a column whose values are all written by its Python encoder."""
@@ -74,6 +74,17 @@ def argument_codes(types: bytes, charset: Charset) -> bytes | None:
         else:
             return None
     return "".join(codes).encode()
+
+
+@lru_cache(maxsize=1024)
+def params_in_c(types: bytes, charset: Charset) -> Callable[[bytes], list[Param] | None] | None:
+    """Return the C reader of a COM_STMT_EXECUTE with these types, if there is one. It leaves unusual packets to Python."""
+    codes = argument_codes(types, charset)
+    if codes is None:
+        return None
+    declared, (text, _) = tuple(param_decoder(types, charset).declared), string_param(b"", charset)
+    given = tuple([text if code in b"ta" else sql_type for code, sql_type in zip(codes, declared, strict=True)])
+    return partial(packet_params, codes, types, given, declared)
 
 
 def template_codes(template: str, charset: Charset) -> bytes | None:

@@ -9,7 +9,6 @@ from functools import partial
 from typing import Final
 
 from fauna.metrics.engine_counters import StatementStats
-from fauna.result import Result
 from fauna.result.offload import OffloadedCounts, OffloadedRead, ReadOffload
 from fauna.result.packets import PacketForm, PacketQuery
 from fauna.session.statement import Batch
@@ -19,14 +18,10 @@ from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.native_format import argument_codes, template_codes
 from fauna.wire.prepared_statement import PreparedStatement
-from fauna.wire.protocol import SERVER_STATUS_AUTOCOMMIT, SERVER_STATUS_IN_TRANS
 
 OFFLOADED_MAX: Final = 32
 """The maximum number of offloaded prepared statements, and likewise of text digests."""
 TEXT_CHARACTERS_MAX: Final = 4096
-AUTOCOMMIT: Final = SERVER_STATUS_AUTOCOMMIT
-OF_TRANSACTIONS: Final = SERVER_STATUS_AUTOCOMMIT | SERVER_STATUS_IN_TRANS
-"""The status flags of which a result that is reported here has only `AUTOCOMMIT`."""
 _Found = tuple[object, OffloadedRead]
 
 
@@ -40,16 +35,14 @@ class ReadOffloader:
         self._prepared: dict[int, tuple[PreparedStatement, bytes, tuple[ResultColumn, ...]]] = {}
         self._texts: dict[int, tuple[str, tuple[ResultColumn, ...]]] = {}  # one per plan, identified by its column tuple
 
-    def executed(self, statement: PreparedStatement, result: Result) -> None:
-        if result.columns and not result.warnings:
-            if len(self._prepared) >= OFFLOADED_MAX and statement.statement_id not in self._prepared:
-                self._prepared.clear()
-            self._prepared[statement.statement_id] = statement, statement.types, result.columns
-            self._offload_if_earned()
+    def executed(self, statement: PreparedStatement, columns: tuple[ResultColumn, ...]) -> None:
+        if len(self._prepared) >= OFFLOADED_MAX and statement.statement_id not in self._prepared:
+            self._prepared.clear()
+        self._prepared[statement.statement_id] = statement, statement.types, columns
+        self._offload_if_earned()
 
-    def queried(self, text: str, result: Result) -> None:
-        columns = result.columns
-        if columns and not result.warnings and len(text) <= TEXT_CHARACTERS_MAX:
+    def queried(self, text: str, columns: tuple[ResultColumn, ...]) -> None:
+        if len(text) <= TEXT_CHARACTERS_MAX:
             if len(self._texts) >= OFFLOADED_MAX and id(columns) not in self._texts:
                 self._texts.clear()
             self._texts[id(columns)] = text, columns

@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from typing import Final
+
 from fauna.errors import SqlError
 from fauna.session.charset import Charset
 from fauna.wire import commands
 from fauna.wire.backend import Prepared
 from fauna.wire.framing import malformed
+from fauna.wire.native_format import params_in_c
 from fauna.wire.row_codec import Param, ParamDecoder, param_decoder
 from fauna.wire.rows import Cursor
+
+_IN_C_BYTES_MAX: Final = 512  # of the types, by which the readers are cached
 
 
 class PreparedStatement:
@@ -19,15 +25,17 @@ class PreparedStatement:
     """
 
     __slots__ = (
-        "_charset", "_is_long_data_taken", "_long_data", "columns", "cursor", "decoder", "long_bytes", "param_count",
-        "statement_id", "types",
+        "_charset", "_in_c", "_is_long_data_taken", "_long_data", "columns", "cursor", "decoder", "long_bytes", "param_count",
+        "prepared",        "statement_id", "types",
     )  # fmt: skip
 
     def __init__(self, prepared: Prepared) -> None:
+        self.prepared = prepared
         self.statement_id = prepared.statement_id
         self.param_count = prepared.param_count
         self.columns = prepared.columns
         self.decoder: ParamDecoder | None = None
+        self._in_c: Callable[[bytes], list[Param] | None] | None = None
         self.long_bytes = 0
         self.cursor: Cursor | None = None
         self.types = b""
@@ -56,6 +64,8 @@ class PreparedStatement:
 
     def params(self, payload: bytes, charset: Charset, long_bytes_max: int) -> list[Param]:
         """Return the arguments of a COM_STMT_EXECUTE, including long data sent before it."""
+        if self._in_c is not None and charset is self._charset and not self._long_data and (found := self._in_c(payload)):
+            return found
         count = self.param_count
         position = commands.EXECUTE_HEAD_BYTES + ((count + 7) >> 3)
         if len(payload) <= position:
@@ -84,6 +94,7 @@ class PreparedStatement:
         if len(types) != self.param_count * 2:
             raise malformed("parameter types are missing")
         self.decoder = param_decoder(types, charset)
+        self._in_c = params_in_c(types, charset) if len(types) <= _IN_C_BYTES_MAX else None
         self.types = types
         self._charset = charset
 

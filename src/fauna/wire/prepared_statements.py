@@ -7,7 +7,6 @@ from functools import partial
 from typing import Final
 
 from fauna.errors import error
-from fauna.result import Result
 from fauna.session.charset import LONG_BYTES
 from fauna.session.status.global_counters import Counters
 from fauna.sqltypes import MustMove, MustWait
@@ -17,7 +16,8 @@ from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.cursors import Cursors
 from fauna.wire.execution import Execution
-from fauna.wire.offload_reads import AUTOCOMMIT, OF_TRANSACTIONS, ReadOffloader
+from fauna.wire.framing import malformed
+from fauna.wire.offload_reads import ReadOffloader
 from fauna.wire.prepared_statement import PreparedStatement
 from fauna.wire.row_codec import Param
 
@@ -124,32 +124,43 @@ class PreparedStatements:
         """
         self._counters.questions += 1
         self._status_counters.counts["Com_stmt_execute"] += 1
+        if len(payload) < commands.EXECUTE_HEAD_BYTES:
+            raise malformed("COM_STMT_EXECUTE is too short")
         statement_id, flags = commands.execute_head(payload)
         statement = self._statements.get(statement_id) or self._must_get(statement_id, "mysqld_stmt_execute")
-        statement_id = statement.statement_id
         if statement.cursor is not None:
             statement.close_cursor()
-        execution = self._execution
-        execution.formats = self._charsets.binary
-        execution.cursor_for = statement if flags & protocol.CURSOR_TYPE_READ_ONLY and statement.columns is not None else None
-        if len(payload) + statement.long_bytes > LONG_BYTES and statement.param_count:
-            read = partial(statement.params, payload, self._charsets.client, self._reader.payload_bytes_max)
-            self._reply.work(read, partial(self._execute_long, statement_id))
-            return
-        params: Sequence[Param] = ()
-        if statement.param_count:
-            params = statement.params(payload, self._charsets.client, self._reader.payload_bytes_max)
-        session = self._session
-        try:
-            result = session.execute_prepared(statement_id, params, inline=True)
-        except MustMove:
-            execution.move(partial(session.execute_prepared, statement_id, params))
-        except MustWait as wait:
-            self._reply.wait_for(wait.ticket, execution.run, partial(session.execute_prepared, statement_id, params))
+        execution, charsets = self._execution, self._charsets
+        execution.formats = charsets.binary
+        execution.cursor_for = (
+            statement if flags and flags & protocol.CURSOR_TYPE_READ_ONLY and statement.columns is not None else None
+        )
+        if not statement.param_count:
+            self._answer(statement, ())
+        elif len(payload) + statement.long_bytes > LONG_BYTES:
+            read = partial(statement.params, payload, charsets.client, self._reader.payload_bytes_max)
+            self._reply.work(read, partial(self._execute_long, statement.statement_id))
         else:
-            execution.send_result(result)
-            if type(result) is Result and result.packets is not None and result.status & OF_TRANSACTIONS == AUTOCOMMIT:
-                self._offloaded.executed(statement, result)
+            self._answer(statement, statement.params(payload, charsets.client, self._reader.payload_bytes_max))
+
+    def _answer(self, statement: PreparedStatement, params: Sequence[Param]) -> None:
+        execution, reply = self._execution, self._reply
+        replies = execution if reply.sequence == 1 and execution.cursor_for is None else None
+        try:
+            answer = self._session.answer_prepared(statement.prepared, params, True, replies)
+        except MustMove:
+            execution.move(partial(self._session.execute_prepared, statement.statement_id, params))
+        except MustWait as wait:
+            reply.wait_for(wait.ticket, self._answer, statement, params)
+        else:
+            if type(answer) is not bytes:
+                execution.send_result(answer)  # type: ignore[arg-type]
+                return
+            reply.connection.write(answer)
+            if execution.repeatable is not None:
+                self._offloaded.executed(statement, execution.take_repeatable())
+            if not reply.incoming.idle:
+                reply.end()
 
     def _execute_long(self, statement_id: int, params: list[Param]) -> None:
         self._execution.move(partial(self._session.execute_prepared, statement_id, params))

@@ -13,8 +13,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna.bounded_cache import BoundedCache
 from fauna.errors import SqlError
+from fauna.native.library import ok_packet
 from fauna.result import Result
-from fauna.result.packets import Packets
+from fauna.result.packets import PacketForm
 from fauna.session.charset import BINARY, UTF8MB4, Charset, charset_of_collation, collation_id
 from fauna.sqltypes import BYTES_MAX, CHARS, INT_WIDTHS, INTEGERS, NUMERIC, OWN_FORMS, Kind, ResultColumn, Row, SqlType, Stored
 from fauna.wire.framing import frame, frames, lenenc, lenenc_int, pack_header
@@ -40,7 +41,6 @@ from fauna.wire.protocol import (
     PACKET_BYTES_MAX,
     PART_KEY_FLAG,
     PRI_KEY_FLAG,
-    SERVER_SESSION_STATE_CHANGED,
     SET_FLAG,
     TIMESTAMP_FLAG,
     UNIQUE_KEY_FLAG,
@@ -58,33 +58,13 @@ LONG_CELL: Final = 512 * 1024
 _LONG_KINDS: Final = frozenset({Kind.MEDIUMTEXT, Kind.LONGTEXT, Kind.MEDIUMBLOB, Kind.LONGBLOB, Kind.JSON})
 BATCH_BYTES: Final = 128 * 1024  # a result is pulled and written in pieces of about this size
 FORMATS_MAX: Final = 2048
-_pack_counts: Final = Struct("<HH").pack
 _pack_eof: Final = Struct("<IBHH").pack
 _pack_ok_eof: Final = Struct("<IBBBHH").pack
-_pack_small_ok: Final = Struct("<IBBBHH").pack
-# The replies to BEGIN, COMMIT and SET, by their status flags "in transaction" and "autocommit".
-_EMPTY_OK: Final[list[bytes]] = [_pack_small_ok(7 | 1 << 24, 0, 0, 0, status, 0) for status in range(4)]
 _pack_column: Final = Struct("<BHIBHBH").pack
 
 
-def ok(
-    sequence: int, affected_rows: int, insert_id: int, status: int, warnings: int, info: str = "", session_state: bytes = b""
-) -> bytes:
-    """Build a framed OK packet. `session_state` is for clients that use session tracking (`session_track`)."""
-    if session_state:
-        status |= SERVER_SESSION_STATE_CHANGED
-        payload = b"\0" + lenenc_int(affected_rows) + lenenc_int(insert_id) + _pack_counts(status, min(warnings, 0xFFFF))
-        return frame(payload + lenenc(info.encode()) + session_state, sequence)
-    if not (affected_rows or insert_id or warnings or info) and sequence == 1 and status < len(_EMPTY_OK):
-        return _EMPTY_OK[status]
-    if affected_rows < 251 and insert_id < 251 and len(info) < 251 and info.isascii():
-        tail = b"%c%b" % (len(info), info.encode()) if info else b""
-        header = 7 + len(tail) | (sequence & 0xFF) << 24
-        return _pack_small_ok(header, 0, affected_rows, insert_id, status, min(warnings, 0xFFFF)) + tail
-    payload = b"\0" + lenenc_int(affected_rows) + lenenc_int(insert_id) + _pack_counts(status, min(warnings, 0xFFFF))
-    if info:
-        payload += lenenc(info.encode())
-    return frame(payload, sequence)
+ok = ok_packet
+"""Build a framed OK packet. `session_state` is for clients that use session tracking (`session_track`)."""
 
 
 def eof(sequence: int, status: int, warnings: int, deprecate_eof: bool) -> bytes:
@@ -306,7 +286,7 @@ class ResultFormat:
 
     __slots__ = (
         "_definitions", "_long_columns", "_pack_short_text", "_prefix", "_sent", "binary", "columns", "encoders",
-        "in_c", "no_nulls", "of_one_text", "start",
+        "first_forms", "in_c", "no_nulls", "of_one_text", "start",
     )  # fmt: skip
 
     def __init__(self, columns: tuple[ResultColumn, ...], binary: bool, charset: Charset | None, extended: bool) -> None:
@@ -324,6 +304,7 @@ class ResultFormat:
         self._long_columns = [i for i, column in enumerate(columns) if column.sql_type.kind in _LONG_KINDS]
         self._definitions = [each.definition for each in encoded]
         self._prefix = self._head(1)
+        self.first_forms: list[PacketForm | None] = [None, None]  # of a reply's first result, by `deprecate_eof`
 
     def _head(self, sequence: int) -> bytes:
         pieces = [frame(lenenc_int(len(self.columns)), sequence)]
@@ -335,14 +316,10 @@ class ResultFormat:
         """Return the column count and the definitions; the next sequence id is `sequence + 1 + len(columns)`."""
         return self._prefix if sequence == 1 else self._head(sequence)
 
-    def around(self, packets: Packets, sequence: int, status: int, warnings: int) -> bytes:
-        """Return a whole result set that begins at `sequence`.  Its rows leave room for an EOF if the client expects one."""
-        head = self._prefix if sequence == 1 else self._head(sequence)
-        last, warnings = (packets.sequence + packets.count & 0xFF) << 24, min(warnings, 0xFFFF)
-        if packets.sequence == sequence + 1 + len(self.columns):
-            return b"".join((head, packets.data, _pack_ok_eof(7 | last, 0xFE, 0, 0, status, warnings)))
-        between = _pack_eof(5 | (packets.sequence - 1 & 0xFF) << 24, 0xFE, warnings, status)
-        return b"".join((head, between, packets.data, _pack_eof(5 | last, 0xFE, warnings, status)))
+    def form(self, sequence: int, deprecate_eof: bool) -> PacketForm:
+        """Return the encoding of a result that begins at `sequence`."""
+        first_row = sequence + len(self.columns) + (1 if deprecate_eof else 2)
+        return PacketForm(self.in_c or self.native(), first_row, self.head(sequence), deprecate_eof)
 
     def native(self) -> Format:
         """Return the format of the C row encoder."""

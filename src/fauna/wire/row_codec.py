@@ -565,58 +565,34 @@ def _read_variable(convert: Callable[[bytes], Param], data: bytes, position: int
 class ParamDecoder:
     """The decoder of parameter values, created once per list of types.
 
-    If all have a fixed width and none is NULL (as in every point query), one struct reads them together. Each of `readers`
-    reads one value at a position and returns the next position. `declared` holds the types to use for NULL values.
+    Each of `readers` reads one value at a position and returns the next position. `declared` holds the types to use for NULL.
     """
 
-    __slots__ = ("_count", "_fixed", "_fixed_size", "_long", "_unsigned", "declared", "readers")
+    __slots__ = ("_long", "declared", "readers")
 
     def __init__(self, types: bytes, charset: Charset) -> None:
         """Create the decoder. `types` has two bytes per parameter, type and flags, as in the packet."""
-        self._count = len(types) // 2
         self.declared: list[SqlType] = []
         self.readers: list[_Read] = []
         self._long: list[bool] = []
-        self._unsigned: list[int] = []
-        codes = ""
-        for i in range(self._count):
-            codes += self._add(i, types[i * 2], bool(types[i * 2 + 1] & 0x80), charset)
-        self._fixed = Struct("<" + codes).unpack_from if len(codes) == self._count else None
-        self._fixed_size = Struct("<" + codes).size
+        for wire_type, flags in zip(types[::2], types[1::2], strict=True):
+            self._add(wire_type, bool(flags & 0x80), charset)
 
-    def _add(self, i: int, wire_type: int, unsigned: bool, charset: Charset) -> str:
+    def _add(self, wire_type: int, unsigned: bool, charset: Charset) -> None:
         fixed = _FIXED.get(wire_type)
         self._long.append(wire_type in TEXT_TYPES)
         if fixed is None:
             self.readers.append(_variable_reader(wire_type, charset))
             self.declared.append(_declared_type(wire_type))
-            return ""
+            return
         code, kind = fixed
         sql_type = _fixed_type(kind, unsigned)
         code = code.upper() if unsigned and code not in "fd" else code
-        if code == "Q":
-            self._unsigned.append(i)
         self.readers.append(_fixed_reader(code, sql_type))
         self.declared.append(sql_type)
-        return code
 
     def decode(self, data: bytes, position: int, nulls: bytes, long_data: Mapping[int, bytes], charset: Charset) -> list[Param]:
         """Decode the parameters in `data[position:]`; those in `long_data` came by COM_STMT_SEND_LONG_DATA."""
-        if self._fixed is not None and not long_data and not any(nulls):
-            if len(data) - position < self._fixed_size:
-                raise malformed("parameters are missing")
-            values = self._fixed(data, position)
-            if not self._unsigned:
-                return list(zip(self.declared, values, strict=True))
-            return [
-                (sql_type, to_unsigned(value) if i in self._unsigned else value)
-                for i, (sql_type, value) in enumerate(zip(self.declared, values, strict=True))
-            ]
-        return self._decode_each(data, position, nulls, long_data, charset)
-
-    def _decode_each(
-        self, data: bytes, position: int, nulls: bytes, long_data: Mapping[int, bytes], charset: Charset
-    ) -> list[Param]:
         params: list[Param] = []
         for i, read in enumerate(self.readers):
             if i in long_data:

@@ -15,7 +15,7 @@ from fauna.sqltypes import MustMove, MustWait
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.execution import Execution
-from fauna.wire.offload_reads import AUTOCOMMIT, OF_TRANSACTIONS, ReadOffloader
+from fauna.wire.offload_reads import ReadOffloader
 
 
 class TextStatements:
@@ -69,16 +69,26 @@ class TextStatements:
                 return
             if texts:
                 text = texts[0]
+        self._answer(text, whole)
+
+    def _answer(self, text: str, whole: str) -> None:
+        """Run the only statement of a command, whose text is `whole`."""
+        execution, reply = self._execution, self._reply
         try:
-            result = self._session.execute(text, inline=True)
+            answer = self._session.answer(text, True, execution if reply.sequence == 1 else None)
         except MustMove:
             execution.move(partial(self._session.execute, text))
         except MustWait as wait:
-            self._reply.wait_for(wait.ticket, self.run, text)
+            reply.wait_for(wait.ticket, self._answer, text, whole)
         else:
-            execution.send_result(result)
-            if type(result) is Result and result.packets is not None and result.status & OF_TRANSACTIONS == AUTOCOMMIT:
-                self._offloaded.queried(whole, result)
+            if type(answer) is not bytes:
+                execution.send_result(answer)  # type: ignore[arg-type]
+                return
+            reply.connection.write(answer)
+            if execution.repeatable is not None:
+                self._offloaded.queried(whole, execution.take_repeatable())
+            if not reply.incoming.idle:
+                reply.end()
 
     def send_result(self, result: Result) -> None:
         """Send the result of a write or a commit that has run elsewhere."""

@@ -6,7 +6,8 @@ import random
 
 import pytest
 
-from fauna.metrics.latency import BUCKETS, Latencies, bucket_of, start_of
+from fauna.metrics.latency import BUCKETS, count_below, percentile_us, start_of
+from fauna.native.library import Histogram
 from fauna.parser.digest_text import UNREADABLE, digest_text, savepoint_digest_text, without_literals
 from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES
 from fauna.session.status.digests import DIGESTS_MAX, Digests
@@ -54,23 +55,28 @@ def test_a_long_list_has_one_digest_wherever_it_is_cut() -> None:
 
 
 def test_buckets_adjoin_and_percentiles_are_close() -> None:
+    def bucket_of(duration_us):
+        histogram = Histogram()
+        histogram.add(duration_us, 1, 0.0)
+        return histogram.buckets.index(1)
+
     assert all(bucket_of(start_of(each)) == each == bucket_of(start_of(each + 1) - 1) for each in range(BUCKETS))
     assert bucket_of(1 << 60) == BUCKETS - 1
-    chance, latencies = random.Random(1), Latencies()
+    chance, latencies = random.Random(1), Histogram()
     durations = sorted(int(chance.lognormvariate(7, 2)) for _ in range(1000))
     for each in durations:
-        latencies.add(each, 1)
+        latencies.add(each, 1, 0.0)
     for percent in (50, 95, 99):
-        assert latencies.percentile_us(percent) == pytest.approx(durations[10 * percent - 1], rel=0.13)
-    assert latencies.count_below(1024) == sum(each < 1024 for each in durations)
+        assert percentile_us(latencies.buckets, percent) == pytest.approx(durations[10 * percent - 1], rel=0.13)
+    assert count_below(latencies.buckets, 1024) == sum(each < 1024 for each in durations)
 
 
 def test_old_digests_are_dropped_and_totals_stay() -> None:
     digests = Digests()
     for number in range(2 * DIGESTS_MAX):
         for text in ("SELECT hot", f"SELECT column{number}"):
-            digests.find("d", "", text, 0, number).add(5, 1, number)
+            digests.find("d", "", text, 0, number).latencies.add(5, 1, number)
     rows = list(digests.rows())
     assert len(rows) <= DIGESTS_MAX
     assert rows[0][2:4] == ("SELECT hot", 2 * DIGESTS_MAX)
-    assert digests.by_kind["select"].count == 4 * DIGESTS_MAX
+    assert sum(digests.by_kind["select"].buckets) == 4 * DIGESTS_MAX

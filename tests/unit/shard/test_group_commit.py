@@ -245,29 +245,23 @@ def _after_streak(client: int) -> inline_syncs.InlineSyncs:
     return syncs
 
 
-def test_only_the_single_active_client_syncs_on_the_loop(log: int) -> None:
+def test_only_the_single_active_client_is_alone() -> None:
     syncs = _after_streak(1)
-    with closing(GroupCommit(log, nothing, threads=False)) as group:
-
-        def is_synced_for(client: int) -> bool:
-            syncs.sync_if_alone(client, ticket := group.ticket(is_new=True))
-            return ticket.done()
-
-        assert [is_synced_for(2), is_synced_for(1)] == [False, True]
-        syncs.received_from(2)
-        syncs.received_from(1)
-        assert [is_synced_for(2), is_synced_for(1)] == [False, False]
+    assert [syncs.is_alone(2), syncs.is_alone(1)] == [False, True]
+    syncs.received_from(2)
+    syncs.received_from(1)
+    assert [syncs.is_alone(2), syncs.is_alone(1)] == [False, False]
 
 
 def test_a_slow_sync_keeps_the_next_ones_off_the_loop(log: int) -> None:
     syncs, slow_s = _after_streak(1), 10 * inline_syncs.SLOW_SYNC_S
     with closing(GroupCommit(log, lambda: time.sleep(slow_s), threads=False)) as group:
-        syncs.sync_if_alone(1, first := group.ticket(is_new=True))
-        syncs.sync_if_alone(1, second := group.ticket(is_new=True))
+        syncs.sync(first := group.ticket(is_new=True))
+        syncs.sync(second := group.ticket(is_new=True))
         assert first.done() and not second.done()
 
 
 def test_a_failed_sync_on_the_loop_is_reported_by_the_ticket(unsyncable: int) -> None:
     with closing(GroupCommit(unsyncable, nothing)) as group:
-        _after_streak(1).sync_if_alone(1, ticket := group.ticket(is_new=True))
+        _after_streak(1).sync(ticket := group.ticket(is_new=True))
         assert ticket.done() and "could not be synced" in failure(ticket)

@@ -170,6 +170,12 @@ class MemorySession:
         finally:
             self.busy.release()
 
+    def answer(self, text, inline, replies):
+        return self.execute(text, inline=inline)
+
+    def answer_prepared(self, statement, params, inline, replies):
+        return self.execute_prepared(statement.statement_id, params, inline=inline)
+
     def _execute(self, text: str, inline: bool) -> Result | LocalInfile:
         answer = self.backend.answers.get(text)
         if answer is not None:

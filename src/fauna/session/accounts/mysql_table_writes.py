@@ -21,6 +21,7 @@ from fauna.session.accounts.names import LOCAL_ROOT, ROOT_EVERYWHERE
 from fauna.session.accounts.policy_grantees import must_be_unnamed
 from fauna.session.audit import hooks
 from fauna.session.evaluation import queried
+from fauna.session.status.session_counters import rows_matched
 from fauna.sql.information_schema import mysql_tables
 from fauna.sql.information_schema.deleted_accounts import DELETED, REPLACED
 from fauna.sql.information_schema.dumped_accounts import TAKERS
@@ -102,7 +103,7 @@ def _update(session: State, table: str, statement: ast.Update) -> Result:
     if pairs:
         _change(session, "UPDATE", changed)
     context = session.diagnostics.context
-    info = f"Rows matched: {len(found)}  Changed: {len(pairs)}  Warnings: {context.warnings_count}"
+    info = rows_matched(len(found), len(pairs), context.warnings_count)
     return session.done(affected=len(pairs), info=info)
 
 

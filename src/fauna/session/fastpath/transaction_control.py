@@ -1,4 +1,4 @@
-"""The fast path for the usual forms of BEGIN, COMMIT, ROLLBACK and SAVEPOINT, which are recognized without parsing."""
+"""The usual forms of BEGIN, COMMIT, ROLLBACK and SAVEPOINT, which are recognized without parsing, and their flat paths."""
 
 from __future__ import annotations
 
@@ -6,6 +6,10 @@ import re
 from typing import Final
 
 from fauna.parser import ast
+from fauna.result import Result
+from fauna.result.packets import Replies
+from fauna.session.fastpath.flat_path import FlatPath, Path
+from fauna.ticket import done_ticket
 
 _STATEMENTS: Final[dict[str, ast.Statement]] = {
     "BEGIN": ast.StartTransaction(),
@@ -34,3 +38,58 @@ def of_words(text: str) -> ast.Statement | None:
     """Return the statement for a known one- or two-word text in any letter case, or None."""
     found = _KNOWN.get(text)
     return found if found is not None or not text.isascii() else _KNOWN.get(text.upper())
+
+
+def of_text(text: str) -> ast.Statement | None:
+    """Return the statement for a text of either kind, or None."""
+    if len(text) <= WORDS_CHARACTERS_MAX and (found := _KNOWN.get(text) or of_words(text)) is not None:
+        return found
+    return of_savepoint(text) if text.startswith(("SAVEPOINT ", "RELEASE ")) else None
+
+
+def begin(flat: FlatPath, statement: ast.Statement, args: object, replies: Replies | None) -> bytes | Result | None:
+    """Run BEGIN outside a transaction."""
+    transactions = flat.transactions
+    if transactions.explicit or transactions.current is not None or not flat.may_write or flat.session.instance.audit.rules.on:
+        return None
+    transactions.begin()
+    flat.counts["Com_begin"] += 1
+    return flat.ok(replies, None)
+
+
+def end(flat: FlatPath, statement: ast.Statement, args: object, replies: Replies | None) -> bytes | Result | None:
+    """Run COMMIT or ROLLBACK."""
+    transactions, instance, ticket = flat.transactions, flat.session.instance, None
+    if not flat.may_write or instance.audit.rules.on or instance.variables.values["read_only"]:
+        return None
+    if flat.inline and transactions.takes_long:
+        return None
+    if type(statement) is ast.Commit:
+        ticket = transactions.commit()
+        flat.counts["Com_commit"] += 1
+    else:
+        transactions.rollback()
+        flat.counts["Com_rollback"] += 1
+    transactions.next.clear()
+    return flat.ok(replies, None if ticket is done_ticket() else ticket)
+
+
+def savepoint(
+    flat: FlatPath, statement: ast.Savepoint | ast.ReleaseSavepoint, args: object, replies: Replies | None
+) -> bytes | Result | None:
+    """Run SAVEPOINT or RELEASE SAVEPOINT."""
+    if not flat.may_write or flat.session.instance.audit.rules.on:
+        return None
+    if type(statement) is ast.Savepoint:
+        flat.transactions.savepoint(statement.name)
+        flat.counts["Com_savepoint"] += 1
+    else:
+        flat.transactions.release(statement.name)
+        flat.counts["Com_release_savepoint"] += 1
+    return flat.ok(replies, None)
+
+
+PATHS: Final[dict[type, Path]] = {
+    ast.StartTransaction: begin, ast.Commit: end, ast.Rollback: end, ast.Savepoint: savepoint, ast.ReleaseSavepoint: savepoint,
+}  # fmt: skip
+"""The flat paths of the statements that `of_text` returns."""

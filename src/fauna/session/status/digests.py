@@ -9,7 +9,8 @@ from typing import Final
 
 from fauna.bounded_cache import BoundedCache
 from fauna.clock import shown
-from fauna.metrics.latency import Latencies
+from fauna.metrics.latency import percentile_us
+from fauna.native.library import Histogram
 from fauna.parser.digest_text import READ_MAX, common_digest_text, savepoint_digest_text
 from fauna.parser.normalize import normalize
 from fauna.sqltypes import Row
@@ -20,25 +21,17 @@ _ALIASES: Final = {"with": "select", "replace": "insert"}
 
 
 class Digest:
-    """The statistics of the statements that have one digest text and default database.
+    """The statistics of the statements that have one digest text and default database."""
 
-    of_kind  the histogram that it shares with all digests of its kind, which outlives it
-    """
+    __slots__ = ("database", "errors", "first_s", "latencies", "text")
 
-    __slots__ = ("database", "errors", "first_s", "last_s", "latencies", "of_kind", "text")
-
-    def __init__(self, database: str | None, text: str, of_kind: Latencies, now_s: float) -> None:
+    def __init__(self, database: str | None, text: str, of_kind: Histogram, now_s: float) -> None:
+        """Begin to count. `of_kind` is the histogram that it shares with all digests of its kind, which outlives it."""
         self.database = database
         self.text = text
-        self.of_kind = of_kind
-        self.latencies = Latencies()
+        self.latencies = Histogram(of_kind)
         self.errors = 0
-        self.first_s = now_s
-        self.last_s = now_s
-
-    def add(self, duration_us: int, count: int, now_s: float) -> None:
-        self.latencies.add(duration_us, count, self.of_kind)
-        self.last_s = now_s
+        self.first_s = self.latencies.last_s = now_s
 
     @property
     def fingerprint(self) -> str:
@@ -55,7 +48,7 @@ class Digests:
     """
 
     def __init__(self) -> None:
-        self.by_kind: dict[str, Latencies] = {kind: Latencies() for kind in KINDS}
+        self.by_kind: dict[str, Histogram] = {kind: Histogram() for kind in KINDS}
         self.errors = 0
         self.slow = 0
         self._lock = threading.Lock()  # guards changes to `_by_text`
@@ -99,7 +92,7 @@ class Digests:
             return found
 
     def _evict(self) -> None:
-        for digest in sorted(self._by_text.values(), key=lambda each: each.last_s)[: DIGESTS_MAX // 8]:
+        for digest in sorted(self._by_text.values(), key=lambda each: each.latencies.last_s)[: DIGESTS_MAX // 8]:
             del self._by_text[digest.database, digest.text]
         self._by_key.clear()
         self.latest.clear()
@@ -110,11 +103,11 @@ class Digests:
             digests = sorted(self._by_text.values(), key=lambda each: -each.latencies.total_us)
         for digest in digests:
             latencies = digest.latencies
-            count = latencies.count
+            count = sum(buckets := latencies.buckets)
             if count:
-                percentiles = [latencies.percentile_us(percent) for percent in (50, 95, 99)]
+                percentiles = [percentile_us(buckets, percent, latencies.max_us) for percent in (50, 95, 99)]
                 times_us = [latencies.total_us, latencies.total_us // count, *percentiles, latencies.max_us]
                 yield (
                     digest.database, digest.fingerprint, digest.text, count, digest.errors, *[us / 1000 for us in times_us],
-                    shown(int(digest.first_s * 1_000_000)), shown(int(digest.last_s * 1_000_000)),
+                    shown(int(digest.first_s * 1_000_000)), shown(int(latencies.last_s * 1_000_000)),
                 )  # fmt: skip

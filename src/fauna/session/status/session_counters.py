@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
+from functools import lru_cache
 from typing import Final
 
 from fauna.execute.run import Counts
@@ -108,6 +109,12 @@ _CHANGES: Final = {
     "UPDATE MULTI": ("Com_update_multi", "Innodb_rows_updated"),
     "DELETE MULTI": ("Com_delete_multi", "Innodb_rows_deleted"),
 }
+
+
+@lru_cache(maxsize=64)
+def rows_matched(matched: int, changed: int, warnings: int) -> str:
+    """Return the message that answers an UPDATE."""
+    return f"Rows matched: {matched}  Changed: {changed}  Warnings: {warnings}"
 
 
 def change_of(plan: Plan) -> str:

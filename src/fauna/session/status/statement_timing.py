@@ -46,14 +46,18 @@ def record(session: State, statement: Statement) -> None:
         digest.errors += 1
         digests.errors += 1
     durations = ((max(int((now_s - statement.received_s) * 1_000_000), 0), 1),) if batch is None else batch.durations
-    values = session.variables.values
     for duration_us, count in durations:
-        digest.add(duration_us, count, now_s)
-        if duration_us >= values["long_query_time"] * 1_000_000:
-            session.status_counters.count("Slow_queries", count)
-            digests.slow += count
-            if values["slow_query_log"] and session.instance.variables.values["slow_query_log"]:
-                _log(session, digest, duration_us, count, errno)
+        digest.latencies.add(duration_us, count, now_s)
+        if duration_us >= session.variables.values["long_query_time"] * 1_000_000:
+            count_slow(session, digest, duration_us, count, errno)
+
+
+def count_slow(session: State, digest: Digest, duration_us: int, count: int, errno: int) -> None:
+    """Count and log statements that have reached long_query_time."""
+    session.status_counters.count("Slow_queries", count)
+    session.instance.sessions.digests.slow += count
+    if session.variables.values["slow_query_log"] and session.instance.variables.values["slow_query_log"]:
+        _log(session, digest, duration_us, count, errno)
 
 
 def _log(session: State, digest: Digest, duration_us: int, count: int, errno: int) -> None:

@@ -41,15 +41,12 @@ class PacketReader:
         if query is None:
             return None
         data = query.rows(params, form.format, form.sequence, self._rows_max, PACKETS_BYTES_MAX, form.sort)
-        return self._answered(data, query, form)
-
-    def _answered(self, data: bytes | None, query: Query, form: PacketForm) -> Packets | None:
         if data is None:
             self._counter.forget_stats()
             return None
         if form.sort is not None:
             self._counter.worked(SORTED)
-        return Packets(data, query.count, form.sequence)
+        return data, query.count
 
     def _prepared(self, sql: str) -> Query | None:
         if len(self._queries) >= self._kept_max:
