@@ -70,12 +70,13 @@ class Guard:
     A FIRST_WRITE is stopped by SQLite's interrupt. That would abort the transaction of a LATER_WRITE, so the progress handler
     in C fails it with SQLITE_NOMEM instead, and a statement that calls `fauna_tick()` is stopped there by an ordinary error.
 
+    held_stats   collects the statistics of an attempt that may not count. The watch cannot undo them: other shards add to it
     interrupted  the progress handler has raised
     stop         the reason for stopping the LATER_WRITE
     """
 
     __slots__ = (
-        "indexing", "_was_called",
+        "held_stats", "indexing", "_was_called",
         "_limit", "_pending", "_stop_at_s", "_ticked", "_timed_checks", "_value_bytes", "inline", "interrupted",
         "checks_left", "mode", "pace", "replaying", "stop", "timed", "watch",
     )  # fmt: skip
@@ -87,6 +88,7 @@ class Guard:
         self.pace = work_meter_of(connection) if connection is not None else WorkMeter()
         self.inline = False
         self.watch: Watch | None = None
+        self.held_stats: list[StatementStats] | None = None
         self.checks_left = 0
         self.mode = Mode.READ
         self.timed = False  # timed checks count; they also fire in the engine's own short statements
@@ -169,7 +171,9 @@ class Guard:
         return not self.checks_left
 
     def worked(self, stats: StatementStats) -> None:
-        if self.watch is not None:
+        if self.held_stats is not None:
+            self.held_stats.append(stats)
+        elif self.watch is not None:
             self.watch.add_stats(stats)
 
     def forget_stats(self) -> None:

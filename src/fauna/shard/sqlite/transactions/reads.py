@@ -17,6 +17,7 @@ from typing import Any, Final
 import apsw
 
 from fauna.errors import error
+from fauna.metrics.engine_counters import StatementStats
 from fauna.result.packets import PacketForm, Packets
 from fauna.shard.interrupt import Watch
 from fauna.shard.memory_rows import MemoryRows
@@ -49,16 +50,20 @@ def briefly[Found](handle: Handle, attempt: Callable[..., Found], *arguments: ob
     """Try a query without effects under the limits of the event loop. Return None, leaving no trace, if it is too long."""
     context = getattr(this_thread, "context", None)
     warnings = context.warnings_count if context is not None else 0
-    watch = handle.guard.watch
-    stats = watch.stats if watch is not None else None  # those of other shards
+    guard = handle.guard
+    outer, held = guard.held_stats, list[StatementStats]()
+    guard.held_stats = held
     try:
         return attempt(*arguments)
     except MustMove:
-        if watch is not None:
-            watch.stats = stats
+        held.clear()
         if context is not None:
             context.discard_warnings(warnings)
         return None
+    finally:
+        guard.held_stats = outer
+        for stats in held:
+            guard.worked(stats)
 
 
 class Reads:

@@ -131,7 +131,8 @@ class Statements:
 
     def has_few(self, match: MatchCheck, *, inline: bool) -> bool:
         def count() -> bool:
-            stats = self.branch.watch.stats if self.branch.watch is not None else None
+            guard = self._image.handle.guard
+            outer, guard.held_stats = guard.held_stats, []
             try:
                 attempt = partial(self._unlimited, match.sql, match.params, BATCH_ROWS + 1, inline=True)
                 rows = briefly(self._image.handle, attempt)
@@ -140,8 +141,7 @@ class Statements:
             except _FAILURES:
                 return True  # the write reports it
             finally:
-                if self.branch.watch is not None:
-                    self.branch.watch.stats = stats
+                guard.held_stats = outer
             return rows is not None and len(rows) <= BATCH_ROWS
 
         return self._locked(inline, count)
