@@ -88,7 +88,7 @@ def _paging(shards: Sequence[Paging]) -> list[tuple[str, str]]:
         "data_writes": total.pages_flushed,
         "data_written": total.pages_flushed * page_bytes,
         "data_fsyncs": total.syncs,
-        "log_write_requests": total.pages_logged,
+        "log_write_requests": total.commits + total.pages_logged,
         "log_writes": total.commits,
         "os_log_written": total.pages_logged * page_bytes,
     }

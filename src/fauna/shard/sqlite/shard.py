@@ -425,9 +425,10 @@ class SqliteShard:
 
     def paging(self) -> Paging:
         page_bytes, caches, log = self.settings.page_size, self._caches.counts(), self._checkpointer
+        sealer = self.file.sealer  # unlike the file, it has the latest commits
         return Paging(
             page_bytes, caches.bytes_max // page_bytes, caches.bytes_used // page_bytes, caches.hits, caches.misses,
-            caches.writes, log.pages_flushed, log.pages_dirty, self.file.height,
+            caches.writes, log.pages_flushed, log.pages_dirty, sealer.height if sealer is not None else 0,
             self.engine.group.syncs.times if self is self.engine.shards[0] else 0,
         )  # fmt: skip
 
