@@ -65,6 +65,7 @@ class ShardFile:
     version, committing, generation   tell the read connections, also those in C, when their state is outdated
     showing      held from before an exclusive transaction gets its time until it is visible
     is_unsynced  it has a block that neither it nor the log has durably
+    promised     the bytes that the commits which it lacks may add to its WAL; room: the WAL's `WalPreallocator`
     failure      why the last commits could not be applied, or None
     has_written, changed   whether the exclusive transaction has written, and the tables whose rows it has changed
     prebuilt     stands in for DDL statements; see shadow_table.py
@@ -80,7 +81,8 @@ class ShardFile:
         self.lock, self.showing = threading.Lock(), threading.Lock()
         self._holder = 0  # the thread that has the lock for the engine's own work
         self.backlog: deque[Any] = deque()
-        self.applied = self.commits = self.version = 0
+        self.applied = self.commits = self.version = self.promised = 0
+        self.room = checkpointer.room
         self.log_number = int(self._connection.execute(READ_LOG_NUMBER).get or 0)
         self.height = sealer.height if sealer is not None else 0
         self.committing = self.is_unsynced = self.has_written = False
@@ -129,6 +131,15 @@ class ShardFile:
             finally:
                 self.lock.release()
         return True
+
+    def reserve(self) -> bool:
+        """Extend the WAL by what is promised. Return False if the disk lacks that; a file that stays busy is left as it is."""
+        if not self.lock.acquire(timeout=MOMENT_S):
+            return True
+        try:
+            return self.room.reserve(self.promised)
+        finally:
+            self.lock.release()
 
     def apply(self, position: int, *, inline: bool = False) -> None:
         """Do `catch_up` for the holder of the lock. After an error the commits stay in the backlog, and new ones are refused."""

@@ -52,6 +52,7 @@ _ROOM_PER_ROW: Final = 16 << 10
 _SCATTERED_ROWS_MAX: Final = 256
 _ROOM_PER_BYTE: Final = 4
 _ROOM_SPARE: Final = 256 << 10
+_ALLOCATED_MAX: Final = 8 << 20  # in each WAL; any more is only checked to be free
 
 References = Callable[[str], tuple[Sequence[Reference], Sequence[Reference]]]
 
@@ -114,7 +115,7 @@ class Engine:
         return Transaction(self, terms)
 
     def begin_exclusive(self, terms: TransactionOptions) -> Exclusive:
-        return Exclusive(self, terms, self.shards)
+        return Exclusive(self, terms, self.shards, needs_room=True)
 
     def open_snapshot(self, inline: bool = False, reader: Transaction | None = None) -> Snapshot:
         self.gate.take(inline)
@@ -221,7 +222,7 @@ class Engine:
                     return None
                 shard.before_commit()
             self.check_writable()
-            self._reserve(commit.changes)
+            self._reserve(commit)
             for (shard, table_id), next_value in transaction.counters.items():
                 entries[shard].count(table_id, next_value)
             stamp, name = self._seal(commit)
@@ -262,25 +263,44 @@ class Engine:
             entry.seal(stamp, self._packer)
         return stamp, stamp.gtrid or f"{entry.shard.number}:{entry.rows[-1][1]}"
 
-    def _reserve(self, changes: Changes) -> None:
-        """Raise error 1021 unless the disk has room to apply these changes too, so that it is the commit that fails."""
+    def _reserve(self, commit: Commit) -> None:
+        """Take the room to apply a commit, or raise error 1021, so that it is the commit that fails on a full disk."""
+        changes = commit.changes
         needed = min(len(changes) + 2, _SCATTERED_ROWS_MAX) * _ROOM_PER_ROW + changes.size * _ROOM_PER_BYTE
-        if self._reserved + needed + _ROOM_SPARE > self._room:
-            self._measure_room()
-            if self._reserved + needed + _ROOM_SPARE > self._room:
-                self.sync_log()
-                for shard in self.shards:
-                    shard.file.catch_up()
-                self._measure_room()
-            if needed + _ROOM_SPARE > self._room:
-                raise error("DISK_FULL", f"the commit needs about {(needed + _ROOM_SPARE) >> 10:,} KiB of free space")
-        self._reserved += needed
+        if not self._takes_room(commit, needed):
+            self.sync_log()
+            for shard in self.shards:
+                shard.file.catch_up()
+            self._room = 0
+            if not self._takes_room(commit, needed):
+                raise _no_room(needed)
 
-    def _measure_room(self) -> None:
-        if not self._pending and not any(shard.file.backlog for shard in self.shards):
-            self._reserved = 0
+    def _takes_room(self, commit: Commit, needed: int) -> bool:
+        if self._reserved + needed + _ROOM_SPARE > self._room:
+            if not self._pending:
+                behind = [shard for shard in self.shards if shard.file.backlog]
+                self._reserved *= bool(behind)
+                for shard in self.shards:
+                    shard.file.promised *= shard in behind
+            self._room = self._free_bytes()
+            if self._reserved + needed + _ROOM_SPARE > self._room:
+                return False
+        self._reserved += needed
+        for shard in commit.entries:
+            file = shard.file
+            file.promised = min(file.promised + needed, _ALLOCATED_MAX)
+            if file.promised > file.room.spare and not file.reserve():
+                return False
+        return True
+
+    def _free_bytes(self) -> int:
         free = os.fstatvfs(self.log.descriptor)
-        self._room = free.f_bavail * free.f_frsize
+        return free.f_bavail * free.f_frsize
+
+    def must_have_room(self) -> None:
+        """Raise error 1021 if the disk is full, even though a WAL may have room left."""
+        if self._free_bytes() < _ROOM_SPARE:
+            raise _no_room(0)
 
     def _settle(self) -> None:
         """Make the durable commits visible. It is called before any ticket of a commit is reported as done."""
@@ -421,3 +441,7 @@ class Engine:
         for shard in list(self.shards):
             is_complete &= shard.close_file()
         self.log.close(is_needed=not is_complete or self.group.failed)
+
+
+def _no_room(needed: int) -> FaunaError:
+    return error("DISK_FULL", f"the commit needs about {(needed + _ROOM_SPARE) >> 10:,} KiB of free space")

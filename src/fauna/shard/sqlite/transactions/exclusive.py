@@ -48,8 +48,10 @@ class Exclusive:
     changes_count = locks_count = 0
     weight = 1 << 62
 
-    def __init__(self, engine: EngineParts, terms: TransactionOptions, shards: Sequence[ShardParts]) -> None:
+    def __init__(self, engine: EngineParts, terms: TransactionOptions, shards: Sequence[ShardParts], needs_room: bool = False) -> None:
+        """Begin. If it `needs_room`, it fails on a full disk like any client's commit; recovery uses what the WALs have left."""
         self._engine = engine
+        self._needs_room = needs_room
         self._wanted_shards = shards
         self._shards: list[ShardParts] = []  # those that it holds
         self.terms = terms
@@ -241,6 +243,8 @@ class Exclusive:
             raise has_ended()
         engine, shards = self._engine, [shard for shard in self._shards if shard.file.has_written]
         try:
+            if shards and self._needs_room:
+                engine.must_have_room()
             for shard in shards:
                 shard.check_writable()
                 shard.file.write_ahead()

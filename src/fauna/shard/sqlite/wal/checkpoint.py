@@ -44,7 +44,7 @@ class WalCheckpointer:
         self._connection = handle.connection
         self._file = self._connection.filename
         self._group = shard.engine.group
-        self._room = room
+        self.room = room
         self._settings = settings
         self._wanted = threading.Event()
         self._stopping = False
@@ -69,8 +69,9 @@ class WalCheckpointer:
             self._drained_from = 0
         few = pages - self._pages < _PAGES_MANY
         self._pages = pages
-        if few and pages >= self._room.pages:
-            self._room.extend(pages)
+        if few and pages >= self.room.pages:
+            self.room.extend(pages)
+        self.room.log_has(pages)
         if pages - self._done_pages >= self._settings.checkpoint_pages:
             self._done_pages = pages
             self._wanted.set()
@@ -93,7 +94,7 @@ class WalCheckpointer:
         if last:
             self._checkpoint(apsw.SQLITE_CHECKPOINT_TRUNCATE)
         self._connection.close(True)
-        self._room.close()
+        self.room.close()
 
     def _run(self) -> None:
         self._wanted.wait()
