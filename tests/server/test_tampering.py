@@ -11,6 +11,7 @@ import time
 import traceback
 from collections import Counter
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from dataclasses import dataclass
 from hashlib import sha256
 from pathlib import Path
@@ -34,10 +35,16 @@ from fauna.chain.encoding import (
 )
 from fauna.chain.packing import IN_PARTS, RAW
 from fauna.cli import main
+from fauna.client.embedded_link import open_link
+from fauna.errors import StartError
 from fauna.execute.engine import configure
 from fauna.link.exceptions import Error
 from fauna.settings import Settings
+from fauna.shard.data_directory import COMMIT_LOG
 from fauna.shard.sqlite.chain.blocks import BlockReader
+from fauna.shard.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.transactions.commit_log import CommitLog
+from fauna.verification.commit_log import damage_of_log
 from fauna.verification.findings import CannotVerify, Finding, Stopped
 from fauna.verification.verify import Request, verify
 from fauna.verification.work import rows_as_stored
@@ -323,30 +330,73 @@ def test_files_that_are_no_databases(copy: Path) -> None:
 
 
 LOG_PAGE_BYTES = 24 + 4096
+LATE = 5
 
 
-def test_the_log_is_checked(data: Path, tmp_path: Path) -> None:
-    """A byte in the log would take what comes after it with it, without a word."""
+@pytest.fixture
+def killed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A directory as after kill -9: its latest commits are only in the commit log, and earlier ones in the WAL too."""
+    monkeypatch.setattr(SqliteShard, "maintain", lambda self: None)
     load = Load(tmp_path / "data", random.Random(3))
     load.begin()
     load.run(60)
+    load.database.execute("CREATE TABLE late (id INT PRIMARY KEY)")
     for _ in range(30):
         load._attempt()
-    shutil.copytree(tmp_path / "data", tmp_path / "killed")  # as after kill -9: what was committed is in the log
+    [shard] = load.instance.storage.shards
+    shard.sync()
+    for number in range(LATE):
+        load.database.execute(f"INSERT INTO late VALUES ({number})")
+    shutil.copytree(tmp_path / "data", tmp_path / "killed")
     load.close()
     assert_clean(verify(tmp_path / "killed", configure))
-    written = (tmp_path / "killed" / "shard-0.db-wal").read_bytes().rstrip(b"\0")  # behind it there may be room for more
+    return tmp_path / "killed"
+
+
+def test_the_wal_is_checked(killed: Path, tmp_path: Path) -> None:
+    """A byte in the log would take what comes after it with it, without a word."""
+    written = (killed / "shard-0.db-wal").read_bytes().rstrip(b"\0")  # behind it there may be room for more
     size = 32 + -(-(len(written) - 32) // LOG_PAGE_BYTES) * LOG_PAGE_BYTES
     dice = random.Random(1)
     for place in [dice.randrange(size) for _ in range(12)] + [size - 1, size - 4096, 30]:
-        copy = Path(shutil.copytree(tmp_path / "killed", tmp_path / f"copy{place}"))
+        copy = Path(shutil.copytree(killed, tmp_path / f"copy{place}"))
         flip(copy / "shard-0.db-wal", place, dice)
         found = verify(copy, configure).findings
         assert any("write-ahead log" in finding.what for finding in found), place
-    torn = Path(shutil.copytree(tmp_path / "killed", tmp_path / "torn"))
-    with (torn / "shard-0.db-wal").open("r+b") as file:
+    with (killed / "shard-0.db-wal").open("r+b") as file:
         file.truncate(size - 1000)  # the last commit was being written when the process was killed
-    assert not any("write-ahead log" in finding.what for finding in verify(torn, configure).findings)
+    assert not any("write-ahead log" in finding.what for finding in verify(killed, configure).findings)
+
+
+def test_the_commit_log_is_checked(killed: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    def late_rows(data: Path) -> int:
+        with closing(database.Database(open_link(data, "shop", Settings(data=data)))) as reopened:
+            return len(list(reopened.query("SELECT * FROM late")))
+
+    def flipped(place: int) -> Path:
+        copy = Path(shutil.copytree(killed, tmp_path / f"copy{place}"))
+        flip(copy / COMMIT_LOG, place, dice)
+        assert any(f"{COMMIT_LOG} is damaged" in finding.what for finding in verify(copy, configure).findings), place
+        return copy
+
+    dice, written = random.Random(1), (killed / COMMIT_LOG).read_bytes()
+    with closing(CommitLog(killed, to_read=True)) as log:
+        size, (*_, before, last) = log.size, log.frames
+    for place in [*range(60), *range(before.offset - 20, size), *dice.sample(range(size), 200)]:
+        flip(killed / COMMIT_LOG, place, dice)
+        assert damage_of_log(killed), place
+        (killed / COMMIT_LOG).write_bytes(written)
+    for place in (0, before.offset - 16, before.offset + 5):
+        copy = flipped(place)
+        for _ in range(2):
+            with pytest.raises(StartError, match=f"{COMMIT_LOG} is damaged"):
+                late_rows(copy)
+        assert main(["backup", "--data", str(copy), str(tmp_path / "backup")]) != 0
+    assert late_rows(flipped(size - 1)) == LATE - 1  # nothing shows that the last commit was durable
+    assert f"{COMMIT_LOG} is damaged" in caplog.text
+    (killed / COMMIT_LOG).write_bytes(written[: last.offset + 30].ljust(len(written), b"\0"))  # killed while writing it
+    assert_clean(verify(killed, configure))
+    assert late_rows(killed) == LATE - 1
 
 
 # ── single bytes ──

@@ -166,7 +166,8 @@ def apply_commit_log(directory: DataDirectory) -> None:
         return
     with closing(Engine(directory.path, HybridClock(), threads=False)) as engine:
         open_logged = shard_opener(directory, Settings(data=directory.path), engine)
-        for number in sorted({frame.shard for frame in engine.log.frames}):
+        damaged = {frame.shard for frame in engine.log.broken.frames} if engine.log.broken is not None else ()
+        for number in sorted(engine.log.shards.union([n for n in damaged if directory.shard_file(n).exists()])):
             if not (path := directory.shard_file(number)).exists():
                 raise StartError(f"shard file '{path}' is missing", "put the file back, or restore all shards from a backup")
             open_logged(number)

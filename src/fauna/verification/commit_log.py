@@ -34,6 +34,13 @@ def logged_transactions(directory: Path, shard: int) -> set[str]:
     return names
 
 
+def damage_of_log(directory: Path) -> str:
+    """Return a sentence about the damage in the log of a stopped server, or ""."""
+    with suppress(FileNotFoundError), closing(CommitLog(directory, to_read=True)) as log:
+        return str(log.broken or "")
+    return ""
+
+
 @contextmanager
 def with_logged_commits(directory: Path, *, at_rest: bool) -> Iterator[tuple[Path, str]]:
     """Yield a directory whose files have all commits, and "". After a crash that may be a temporary copy.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import secrets
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import closing, nullcontext, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -17,7 +17,7 @@ from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite.history.versions_file import versions_file
 from fauna.verification import wal_check
 from fauna.verification.across_shards import check_across, check_coordinator
-from fauna.verification.commit_log import with_logged_commits
+from fauna.verification.commit_log import damage_of_log, with_logged_commits
 from fauna.verification.engine_tables import check_engine, check_objects
 from fauna.verification.files import hold_offline, log_of, shard_files
 from fauna.verification.findings import UNCOMPARED, CannotVerify, Finding, ProgressCallback, Report, Stop, Stopped, never
@@ -78,6 +78,9 @@ def verify(
             report = _Verification(complete, configure, request, alone, processes, stop, on_progress).run()
         if problem:
             report.add(Finding(-1, problem))
+        if alone:  # a server reads its WALs through an in-memory index, and so does verification
+            for finding in _in_logs(directory, [each.shard for each in report.shards]):
+                report.add(finding)
         # Pruning may have come between the workers' snapshots, or been in the middle of a block.
         for _ in range(0 if alone else _ATTEMPTS):
             if tables := tuple(sorted([name for name in report.uncompared if "." in name])):
@@ -90,6 +93,17 @@ def verify(
     report.notes += [f"the changes of table {name} are pruned, {UNCOMPARED}" for name in sorted(report.uncompared)]
     report.seconds = time.monotonic() - started
     return report
+
+
+def _in_logs(directory: Path, shards: Collection[int]) -> Iterator[Finding]:
+    """Yield the damage in the logs, which would end them early."""
+    if damage := damage_of_log(directory):
+        yield Finding(-1, damage)
+    for number, path in shard_files(directory).items():
+        if number in shards:
+            yield from (Finding(number, problem) for problem in wal_check.problems(log_of(path)))
+            for problem in wal_check.problems(log_of(versions_file(path))):
+                yield Finding(number, f"row versions: {problem}", source="history")
 
 
 class _Verification:
@@ -123,7 +137,6 @@ class _Verification:
                 roots_at = self._request.roots_at
                 shards = [ShardResults(n, [each[n] for each in seen], roots_at.get(n, ())) for n in sorted(self._files)]
                 usable = {shard.number: shard for shard in shards if self._is_usable(scope, shard)}
-                self._logs(scope)
                 self._read(scope, usable, pool)
             for shard in usable.values():
                 self._conclude(scope, shard)
@@ -184,15 +197,6 @@ class _Verification:
             scope.of("history").find(shard.number, f"the row versions cannot be read: {problem}")
         shard.report.height = shard.height
         return True
-
-    def _logs(self, scope: Scope) -> None:
-        if not self._setup.at_rest:
-            return  # a server reads its log through an in-memory index, and so does verification
-        for number, path in self._files.items():
-            for problem in wal_check.problems(log_of(path)):
-                scope.find(number, problem)
-            for problem in wal_check.problems(log_of(versions_file(path))):
-                scope.of("history").find(number, f"row versions: {problem}")
 
     # -- reading and comparing
 

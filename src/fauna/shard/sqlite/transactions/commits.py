@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from itertools import groupby
 from typing import Final
@@ -22,6 +23,7 @@ from fauna.shard.sqlite.transactions.locks import Table
 from fauna.shard.stamp import Stamp
 from fauna.sqltypes import Row
 
+_LOG: Final = logging.getLogger(__name__)
 _COUNTERS: Final = "auto_increment"
 
 
@@ -195,7 +197,16 @@ class Commit:
 
 
 def recover(shard: ShardParts, log: CommitLog) -> None:
-    """Apply the commits that the log has and the shard's file lacks, after a crash."""
+    """Apply the commits that the log has and the shard's file lacks, after a crash.
+
+    Raise StartError if the file lacks a durable one that cannot be read."""
+    if (broken := log.broken) is not None:
+        lost = [frame.number for frame in broken.frames if frame.shard == shard.number and frame.number > shard.file.log_number]
+        if lost and lost[0] <= broken.durable:
+            log.is_refused = True
+            raise StartError(f"{broken}; '{shard.path}' lacks some of them", "restore the whole directory from one backup")
+        if lost:
+            _LOG.warning("%s; '%s' starts without them", broken, shard.path)
     frames = [frame for frame in log.frames if frame.shard == shard.number and frame.number > shard.file.log_number]
     if not frames:
         return

@@ -228,7 +228,7 @@ class Engine:
             stamp, name = self._seal(commit)
             is_logged = bool(name) or any(entry.unsealed is not None for entry in entries.values())
             if is_logged:
-                self.log.append(frame for entry in entries.values() for frame in entry.frames(self._packer))
+                self.log.append((frame for entry in entries.values() for frame in entry.frames(self._packer)), len(self._pending))
                 for entry in entries.values():
                     entry.logged(stamp.time_us)
             commit.number = self.log.number
@@ -409,7 +409,7 @@ class Engine:
 
     def _knows_log(self) -> bool:
         """Return whether all shards that the log had at the start are open."""
-        return {frame.shard for frame in self.log.frames} <= {shard.number for shard in self.shards}
+        return not self.log.is_refused and self.log.shards <= {shard.number for shard in self.shards}
 
     def _restart_log(self) -> None:
         for shard in self.shards:
