@@ -10,9 +10,12 @@ import sys
 import tempfile
 import threading
 from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
+from unittest.mock import patch
 
+from fauna.cluster.proxy.sessions import ProxySession
 from fauna.cluster.tls import server_context
 from fauna.cluster.topology import Group, Member, State
 from tests.harness import faunadb, mariadb
@@ -70,6 +73,30 @@ class FakeGroup:
         self._run(raised())
         return int(version)
 
+    @contextmanager
+    def holding_up(self, text: bytes) -> Iterator[threading.Event]:
+        """Keep the next command with this text between the proxy and MariaDB, as a busy machine may. The event tells when."""
+        forward, held, is_held = ProxySession._forward, [], threading.Event()
+
+        def forwarding(session: ProxySession, piece: bytes) -> None:
+            if session._sessions is self.backend.sessions and text in piece and not held:
+                held.append(functools.partial(forward, session, piece))
+                is_held.set()
+            else:
+                forward(session, piece)
+
+        async def without_threads() -> None:
+            for session in list(self.backend.sessions.by_connection.values()):
+                session.recall()
+
+        with patch.object(ProxySession, "_forward", forwarding), patch.object(ProxySession, "_offload_soon"):
+            self._run(without_threads())
+            try:
+                yield is_held
+            finally:
+                for release in held:
+                    self._loop.call_soon_threadsafe(release)
+
     def open_again(self) -> None:
         """Another one leads."""
         self.backend.open = True
@@ -103,6 +130,17 @@ class Cluster(FakeGroup):
             env=faunadb.environment() | environment,
         )  # fmt: skip
         return Server("faunadb", port, run(), self.directory / name, run, mariadb.answers).wait_ready()
+
+    def overtaken(self, node: Server, statement: str, text: bytes, ddl: str) -> tuple:
+        """Return the rows of a planned statement on `node`, whose request with this text reaches MariaDB only after the DDL."""
+        planned = node.connect(database="relay", init_command="SET plan_all_statements = ON")
+        with planned, planned.cursor() as cursor, ThreadPoolExecutor(1) as thread:
+            with self.holding_up(text) as is_held:
+                running = thread.submit(cursor.execute, statement)
+                assert is_held.wait(30)
+                self.node.query(ddl, database="relay")
+            running.result()
+            return tuple(cursor.fetchall())
 
     def leave_xa_mode(self) -> None:
         """End XA mode without its minute of idling, so that writes pass through again."""

@@ -6,6 +6,7 @@ import contextlib
 import random
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
 
 import pymysql
 import pytest
@@ -150,6 +151,20 @@ def test_reads_during_ddl_never_use_the_wrong_definition(group: Cluster, client:
         finally:
             done.set()
         assert [reader.result() for reader in readers] == [{((1,),)}] * 2
+
+
+def test_a_request_that_ddl_overtakes_is_planned_again(group: Cluster, client: pymysql.Connection) -> None:
+    rows(client, "CREATE TABLE t (id INT PRIMARY KEY, price DECIMAL(10,2))", "INSERT INTO t VALUES (1, 12.5)")
+    alter = "ALTER TABLE t MODIFY price DECIMAL(10,{})".format
+    with group.start_node("overtaken") as other:
+        for node in (group.node, other):
+            assert group.overtaken(node, "SELECT price = 12.5 FROM t WHERE id = 1", b"`price`", alter(4)) == ((1,),)
+            group.overtaken(node, "INSERT INTO t VALUES (2, 1.125)", b"`price`", alter(3))
+            assert group.overtaken(node, "SELECT price * 8 FROM t ORDER BY id", b"`price`", alter(2)) == (
+                (100,),
+                (Decimal("9.04"),),
+            )
+            rows(client, "DELETE FROM t WHERE id = 2")
 
 
 def test_a_prepared_show_does_not_block_the_event_loop(group: Cluster, client: pymysql.Connection) -> None:

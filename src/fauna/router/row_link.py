@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from fauna.cluster.chain.stamp import CommitStamp
 from fauna.errors import SqlError, error
@@ -107,8 +107,18 @@ class _Exchange(Call[list[Reply]], Collector):
             self.after(self._target.kills.acknowledged(), partial(self._end_after, replies))
         elif backend.was_evicted:
             self._end_evicted(lambda: replies()[:-1])
+        elif self._check is not None and not _COMMANDS[self._effect].commits and (loading := self._if_overtaken()) is not None:
+            self.after(loading, partial(self._end_after, replies))
         else:
             self.end(replies)
+
+    def _if_overtaken(self) -> Coroutine[Any, Any, None] | None:
+        """Return the work that loads the DDL which may have reached MariaDB before the request, for the caller to compare."""
+        backend = self._backend
+        if self._attempt >= CHECKED_ATTEMPTS:
+            return backend.catalog.confirm()
+        version = backend.backend.proxy_version if backend.backend is not None else 0
+        return backend.catalog.catch_up(version) if version else None
 
     def _end_evicted(self, earlier: Callable[[], list[Reply]]) -> None:
         """Load the new catalog, and have the session plan its statement again."""

@@ -305,9 +305,10 @@ class Transaction(RemoteTransaction):
             except _ShardsAreAdded:
                 raise self._ended_for_new_shards() from None
             else:
-                if not isinstance(replies[-1].error, Evicted):
-                    self._pinned.update(layouts)
                 self._check_hidden_deadlock(replies[-1].error)
+                if not isinstance(replies[-1].error, Evicted) and self.is_open:
+                    for number in layouts.keys() - self._pinned:
+                        self._note_pinned(layouts[number].table)
                 return replies
 
     def lock_definitions(self, names: Collection[str]) -> None:
@@ -336,11 +337,16 @@ class Transaction(RemoteTransaction):
         """Take the table's metadata lock, and make sure that running DDL has not changed the table before that."""
         self.host.await_definition(layout.table, float(self.host.settings["lock_wait_timeout"]))
         problem = self.request([self.prefix(layout) + layout.pinning], Effect.READS, None)[-1].error
-        self.host.await_definition(layout.table, _PINNED_WAIT_S)  # briefly, because the DDL's last steps may need that lock
         if problem is not None:
+            self.host.await_definition(layout.table, _PINNED_WAIT_S)
             raise engine_error(problem, layout.table, self.host.catalog)
-        self._must_be_unchanged(layout.table)
-        self._pinned.add(layout.table.id)
+        self._note_pinned(layout.table)
+
+    def _note_pinned(self, table: Table) -> None:
+        """Raise NoSuchObject if DDL has changed a table before the request that has just taken its metadata lock."""
+        self.host.await_definition(table, _PINNED_WAIT_S)  # briefly, because the DDL's last steps may need that lock
+        self._must_be_unchanged(table)
+        self._pinned.add(table.id)
 
     def _must_be_current(self, table: Table) -> None:
         if self.host.is_frozen or self.host.catalog.slots.shards > 1:

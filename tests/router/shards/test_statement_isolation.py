@@ -231,3 +231,10 @@ def test_ignore_drops_no_row_of_a_referenced_table(client):
     assert errno(client, "ALTER IGNORE TABLE p ADD UNIQUE (z)") == 1062
     assert errno(client, "ALTER IGNORE TABLE p ADD CHECK (id = 1)") == 4025
     assert run(client, "ALTER IGNORE TABLE p MODIFY s CHAR(2)", "SELECT s FROM p ORDER BY id") == [("lo",), ("b",)]
+
+
+def test_a_read_that_ddl_overtakes_is_planned_again(shards, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, price DECIMAL(10,2))", "INSERT INTO t SELECT seq, 12.5 FROM seq_1_to_30")
+    query, alter = "SELECT DISTINCT price = 12.5 FROM t WHERE id {}".format, "ALTER TABLE t MODIFY price DECIMAL(10,{})".format
+    [(first,)] = shards.server.query("SELECT MIN(id) FROM relay.t")
+    assert shards.overtaken(shards.node, query(f"= {first}"), b"`price`", alter(4)) == ((1,),)

@@ -185,7 +185,7 @@ class Intents:
     def has_taken_effect(self) -> bool:
         """Return False if a DDL statement is under way and MariaDB still has the definitions from before it."""
         found = self._stored.intent()
-        if found is None:
+        if found is None or found[0] != self._cache.loaded.header.intent:  # the statement that this node knows of has ended
             return True
         intent = Intent.from_json(found[1])
         if intent.script.main is not None and is_waiting_rename(self._ask, intent.script.main.text):

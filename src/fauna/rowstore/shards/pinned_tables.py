@@ -11,9 +11,10 @@ from collections.abc import Callable
 
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import SqlError, error
+from fauna.rowstore.server import Pending, Reply
 from fauna.rowstore.shards.connections import ShardConnections
 from fauna.rowstore.statements import has_new_rules, shape_of
-from fauna.shard.engine_errors import NoSuchObject
+from fauna.shard.engine_errors import NoSuchObject, PlanOutdated
 
 
 class _DdlIsRunning(Exception):
@@ -32,7 +33,7 @@ class PinnedTables:
     def ids(self) -> list[int]:
         return list(self._tables)
 
-    def using[Reply](self, table: Table, request: Callable[[Callable[[], None]], Reply]) -> Reply:
+    def using(self, table: Table, request: Callable[[Callable[[], None]], list[Reply]]) -> list[Reply]:
         """Make a request on a table. It calls the function that it is given whenever it is about to send."""
         while True:
             try:
@@ -40,21 +41,19 @@ class PinnedTables:
             except _DdlIsRunning:
                 self.await_ddl(table)
             else:
-                self.pin(table)
+                self._pin_unless_overtaken(table, reply)
                 return reply
 
-    def start_using[Reply](
-        self, table: Table, start: Callable[[Callable[[], None]], Callable[[], Reply]]
-    ) -> Callable[[], Reply | None]:
+    def start_using(self, table: Table, start: Callable[[Callable[[], None]], Pending]) -> Callable[[], list[Reply] | None]:
         """Start a request on a table. Its result is None if it was not sent, because `using` would have to wait for DDL."""
         pending = start(lambda: self._must_be_usable(table))
 
-        def result() -> Reply | None:
+        def result() -> list[Reply] | None:
             try:
                 reply = pending()
             except _DdlIsRunning:
                 return None
-            self.pin(table)
+            self._pin_unless_overtaken(table, reply)
             return reply
 
         return result
@@ -62,6 +61,19 @@ class PinnedTables:
     def pin(self, table: Table) -> None:
         """Note that a request has taken the table's metadata lock."""
         self._tables.setdefault(table.id, (table, self._store.planned_catalog))
+
+    def _pin_unless_overtaken(self, table: Table, replies: list[Reply]) -> None:
+        """Have the statement planned again if DDL may have changed the table while its request was on the way."""
+        store = self._store
+        if replies[-1].error is not None:  # it may have ended the transaction, and must be reported
+            self.pin(table)
+            return
+        is_frozen = store.is_frozen and store.is_changing(table)  # first, because the catalog changes before that ends
+        if not _is_unchanged(table, store.planned_catalog, store.catalog):
+            raise NoSuchObject(f"the definition of {table.name} has changed")
+        self.pin(table)
+        if is_frozen:
+            raise PlanOutdated
 
     def _must_be_usable(self, table: Table) -> None:
         if self._must_wait(table):
