@@ -42,6 +42,9 @@ def _is_held(run: Run, check: ParentCheck, values: Sequence[Stored]) -> bool:
     match = MatchCheck(check.find, values, check.physical)
     for shard in _all(check.shards(values), run.shards):
         writer = run.transaction.writer(shard)
+        if check.search.is_secondary and run.reserve_ids is None:  # only its entry in that key is locked
+            if writer.lock_first(Lookup(check.find, check.search), values, inline=False):
+                return True
         if writer.lock_query(Lookup(check.find, check.search), values, match=match, inline=False, shared=True).fetch(1):
             return True
     return False

@@ -92,6 +92,8 @@ def _locks_row(writer: Statements, key: CrossShardKey, values: Params, lock: Has
     lookup = Lookup(key.find, key.search)
     if not writer.finds(lookup, values, [lock], inline=inline):
         return False
+    if shared and not key.identifies:
+        return writer.lock_first(lookup, values, inline=inline)
     match = MatchCheck(key.find, values, lookup.tables[0])
     with closing(writer.lock_query(lookup, values, match=match, inline=inline, shared=shared)) as rows:
         return bool(rows.fetch(1))

@@ -392,7 +392,10 @@ def _settle(run: Run, target: TargetUpdate, shard: int, rowid: Stored, old: Mapp
     if run.context.foreign_key_checks:
         # As in InnoDB, a row with a new primary key needs its parents even if its foreign keys are unchanged.
         key = [part.column.lower() for part in table.primary_key.parts] if table.primary_key is not None else []
-        hold_parents(run, target.parents, row, old if all(old.get(name) == row[name] for name in key) else None)
+        before, parents = old if all(old.get(name) == row[name] for name in key) else None, target.parents
+        if before and run.reserve_ids is None and _shard_now(target, row, shard) == shard:  # a parent's DELETE will find it
+            parents = tuple([each for each in parents if any(before[name] != row[name] for name in each.columns)])
+        hold_parents(run, parents, row, before)
         parents_changed(run, target.children, old, row)
 
 

@@ -274,4 +274,7 @@ class _Filter:
             probe = Probe(tuple([own.physical for own, _ in self._pairs]), self._side.distinct_rows(self._probed_keys()))
         places = tuple([self._side.places[self.keys[name][1]] for name in names])
         confirm = self._side.row_test(self.reference.alias, e.all_of(rest)) if rest else None
-        return Search(self._table.physical, uses, tuple(names), places, bool(self.unique), confirm, probe)
+        table, is_unique = self._table, bool(self.unique)
+        clustered = table.clustered_key.parts if is_unique and table.clustered_key is not None else ()
+        is_secondary = is_unique and names not in ([ROWID], [table.by_name[part.column.lower()].physical for part in clustered])
+        return Search(table.physical, uses, tuple(names), places, is_unique, confirm, probe, is_secondary=is_secondary)

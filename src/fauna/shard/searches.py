@@ -67,6 +67,7 @@ class Search:
     columns    each equals the parameter at the same position of `places`. A text is compared in its column's collation, and
                any other value with Python's `==`. A NULL parameter matches nothing
     is_unique  `columns` are those of a unique key, in its order, so at most one row matches
+    is_secondary  that key is not the one by which InnoDB would store the rows
     confirm    a test of one row against the other conditions: it returns a row if the tested one may match
     uses       the columns that the statement reads there; for a VIRTUAL one, those that it is computed from
     skips      the statement passes over rows that others have locked
@@ -81,6 +82,7 @@ class Search:
     probe: Probe | None = None
     bound: Bound | None = None
     skips: bool = False
+    is_secondary: bool = False
 
 
 def key_prefix(value: Stored, length: int) -> Stored:

@@ -288,7 +288,7 @@ class Statements(Protocol):
         ...
 
     def lock_first(self, lookup: Planned, params: Params, *, inline: bool) -> bool:
-        """Return whether the query for rowids finds a committed or own row, and share-lock that."""
+        """Return whether the query for rowids finds a committed or own row, and keep that row and its key as they are."""
         ...
 
     def check_vacated(self, lookup: Planned, params: Params) -> None:

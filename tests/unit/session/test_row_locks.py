@@ -128,3 +128,77 @@ def test_an_upsert_waits_for_a_deleted_row_that_it_would_update_first(story):
         ann: ROLLBACK
         SELECT COUNT(n) FROM t => [(0,)]
     """)
+
+
+KEYED = """
+    ann: ROLLBACK
+    bob: ROLLBACK
+    DROP TABLE IF EXISTS item, tag
+    CREATE TABLE tag (id {} PRIMARY KEY, name VARCHAR(9) NOT NULL UNIQUE, n INT)
+    INSERT INTO tag VALUES (1, 'a', 0), (5, 'm', 0)
+"""
+
+
+@pytest.mark.parametrize("key", ["INT", "VARCHAR(9)"])
+@pytest.mark.parametrize(
+    ("other", "conflicts"),
+    [
+        ("UPDATE tag SET n = 1, name = 'a' WHERE id = '1'", False),
+        ("SELECT n FROM tag WHERE id = '1' FOR UPDATE", False),
+        ("UPDATE tag SET name = 'z' WHERE id = '1'", True),
+        ("DELETE FROM tag WHERE id = '1'", True),
+        ("UPDATE tag SET n = 1 WHERE name = 'A'", True),
+        ("SELECT n FROM tag WHERE name = 'A' FOR UPDATE", True),
+    ],
+)
+def test_a_duplicate_in_a_secondary_key_locks_only_its_entry(story, key, other, conflicts):
+    story.tell(f"""{KEYED.format(key)}
+        ann: BEGIN
+        ann: INSERT INTO tag VALUES (9, 'a', 0) => 1062
+        bob: BEGIN
+        bob: {other}{" => 1205" * conflicts}
+        bob: ROLLBACK
+        ann: ROLLBACK
+        ann: BEGIN
+        ann: {other}
+        bob: INSERT INTO tag VALUES (9, 'a', 0) => {1205 if conflicts else 1062}
+        bob: INSERT INTO tag VALUES (1, 'x', 0) => 1205
+    """)
+
+
+def test_a_child_that_keeps_its_parent_does_not_lock_it(story):
+    story.tell(f"""{KEYED.format("INT")}
+        CREATE TABLE item (id INT PRIMARY KEY, tag INT, n INT, FOREIGN KEY (tag) REFERENCES tag (id))
+        INSERT INTO item VALUES (2, 1, 0)
+        ann: BEGIN
+        ann: UPDATE tag SET n = 1
+        bob: UPDATE item SET tag = 1, n = 1 WHERE id = 2
+        bob: UPDATE item SET tag = 5 WHERE id = 2 => 1205
+    """)
+
+
+def test_a_child_locks_only_the_entry_of_a_secondary_key(story):
+    story.tell(f"""{KEYED.format("INT")}
+        CREATE TABLE item (id INT PRIMARY KEY, tag VARCHAR(9), FOREIGN KEY (tag) REFERENCES tag (name))
+        ann: BEGIN
+        ann: INSERT INTO item VALUES (2, 'a')
+        bob: UPDATE tag SET n = 1 WHERE id = 1
+        bob: SELECT n FROM tag WHERE name = 'a' FOR UPDATE => 1205
+        bob: DELETE FROM tag WHERE id = 1 => 1205
+    """)
+
+
+def test_those_who_lock_in_order_do_not_deadlock(sharded_story):
+    search = "SELECT id FROM u WHERE id IN (1, 5) ORDER BY id FOR UPDATE"
+    sharded_story.tell("""
+        CREATE TABLE u (id INT PRIMARY KEY) SELECT seq AS id FROM seq_1_to_8
+        ann: BEGIN
+        ann: SELECT id FROM u WHERE id = 5 FOR UPDATE
+        bob: BEGIN
+    """)
+    with pytest.raises(MustWait):
+        sharded_story.session("bob").execute(search, inline=False)
+    sharded_story.tell("ann: COMMIT\nann: BEGIN\nann: SELECT id FROM u WHERE id = 1 FOR UPDATE")
+    with pytest.raises(MustWait):  # it has row 5 now
+        sharded_story.session("bob").execute(search, inline=False)
+    sharded_story.tell(f"ann: {search} => [(1,), (5,)]\nann: COMMIT\nbob: {search} => [(1,), (5,)]")

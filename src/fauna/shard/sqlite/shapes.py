@@ -64,6 +64,7 @@ class Shape:
     reals        the positions of REAL columns that have a default
     unique_keys  the keys besides the rowid; None if one cannot be computed from a stored row
     row_key      the one of them that InnoDB would take as the primary key, or None
+    secondary    the columns of each of them that InnoDB would store in a secondary index
     key_columns  picks the values on which the unique keys depend
     """
 
@@ -77,6 +78,7 @@ class Shape:
     reals: tuple[int, ...]
     unique_keys: tuple[KeyOf, ...] | None
     row_key: KeyOf | None
+    secondary: frozenset[tuple[str, ...]]
     key_columns: Callable[[Row], Any]
 
     @property
@@ -101,6 +103,8 @@ def read_shape(connection: apsw.Connection, table: str, equal_key: EqualKey = bi
     keys = _unique_keys(connection, table, [positions.get(column.name, -1) for column in found.columns], positions)
     keys_of = [comparable(at, collations, equal_key, lengths) for at, collations, lengths in keys or ()]
     metadata = [connection.column_metadata("main", table, column.name) for column in stored]
+    primary = next((place for place, key in enumerate(keys or ()) if all(metadata[at][2] for at in key[0])), None)
+    clustered = primary if rowid < 0 or found.rowid == HIDDEN_ROWID else None
     return Shape(
         table,
         tuple(positions),
@@ -111,7 +115,8 @@ def read_shape(connection: apsw.Connection, table: str, equal_key: EqualKey = bi
         tuple([positions[name] for name in found.key]) if without_rowid else (),
         tuple([at for at, column in enumerate(stored) if column.declared == "REAL" and column.default]),
         None if keys is None else tuple(keys_of),
-        next((key_of for key_of, key in zip(keys_of, keys or (), strict=True) if all(metadata[at][2] for at in key[0])), None),
+        None if primary is None else keys_of[primary],
+        frozenset([tuple([stored[at].name for at in key[0]]) for place, key in enumerate(keys or ()) if place != clustered]),
         tuple if keys is None else values_at(sorted({at for key in keys for at in key[0]})),
     )
 

@@ -91,6 +91,7 @@ class Image:
             if not table.users or getattr(table, "shape", None) is None:  # the ranges of its users keep their key functions
                 table.define(shape, (), ())
             table.parents, table.children = shard.engine.references(name)
+            table.has_secondary_children = any(each.columns in shape.secondary for each in table.children)
         return table
 
     # -- rebasing

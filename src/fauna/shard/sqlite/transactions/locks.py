@@ -2,7 +2,8 @@
 
 A change waits for the others who hold its row, or whose searches match its old or its new row; that is InnoDB's gap lock. A
 search waits for the others whose uncommitted changes match it, where the old row plays the part of InnoDB's delete mark.
-Searches do not conflict with each other. Everything here requires `Engine.mutex`, and testing a row also the latch.
+Searches do not conflict with each other. A check of a key locks only an *entry*: as with InnoDB's lock in a secondary index,
+the row's other columns may still change. Everything here requires `Engine.mutex`, and testing a row also the latch.
 """
 
 from __future__ import annotations
@@ -24,6 +25,9 @@ _SCANNED_MAX: Final = 32  # changes; more are hashed by the searched columns
 _RANGES_MAX: Final = 256  # with the same key, or without one; more are replaced by one without further tests
 _ALL_COLUMNS: Final = values_at(())
 
+Picker = Callable[[Row], Any]
+"""A function that picks some of a row's values."""
+
 
 class Range:
     """The rows that a search matches for the parameters of one run: those whose `key_of` is in `keys` and that pass `tests`."""
@@ -37,6 +41,12 @@ class Range:
 
     def has(self, row: Row | None) -> bool:
         return row is not None and self.key_of(row) in self.keys and (not self.tests or all(test(row) for test in self.tests))
+
+
+def alters(change: Change, entry: Picker | None) -> bool:
+    """Return whether a change adds or removes a row, or alters these of its values. None stands for the whole row."""
+    _, _, old, new = change
+    return entry is None or old is None or new is None or entry(old) != entry(new)
 
 
 def all_rows(*tests: Callable[[Row], bool]) -> Range:
@@ -70,13 +80,14 @@ class Footprint:
     changes   its changes, unless it `is_whole`
     rows      the keys that it has locked exclusively, each with the change that took the lock, or None
     shares    the keys that it has share-locked
+    entries   the rows that must stay, each with the values that must not change
     searches  its locked ranges, by their key function and key
     wanted    the key for whose exclusive lock it waits. New shared locks queue behind that
     frees     a change has removed the value of a unique key
     is_whole  it has the whole table, in place of single rows
     """
 
-    __slots__ = ("_indexes", "changes", "frees", "is_whole", "owner", "rows", "searches", "shares", "table", "wanted")
+    __slots__ = ("_indexes", "changes", "entries", "frees", "is_whole", "owner", "rows", "searches", "shares", "table", "wanted")
 
     def __init__(self, table: Table, owner: TransactionParts) -> None:
         self.table = table
@@ -84,6 +95,7 @@ class Footprint:
         self.changes: list[Change] = []
         self.rows: dict[Hashable, Change | None] = {}
         self.shares: set[Hashable] = set()
+        self.entries: dict[Hashable, set[Picker]] = {}
         self.searches: dict[KeyOf, dict[Hashable, list[Range]]] = {}
         self.wanted: Hashable = None
         self.frees = self.is_whole = False
@@ -118,7 +130,7 @@ class Footprint:
 
     def has_locks(self) -> bool:
         searches = (ranges for by_key in self.searches.values() for ranges in by_key.values())
-        return bool(self.is_whole or self.rows or self.shares) or any(searches)
+        return bool(self.is_whole or self.rows or self.shares or self.entries) or any(searches)
 
     def keep(self, locked: Range, kept: list[list[Range]]) -> None:
         """Lock a range. `kept` receives each list to which it is appended."""
@@ -170,10 +182,12 @@ class Table:
     redefined_at  `Engine.definitions` after the latest DDL on it
     wanted_by     an exclusive transaction that waits for the users
     freed_rowid   the highest rowid that was deleted
+    has_secondary_children  a foreign key refers to one of its secondary unique keys
     """
 
     __slots__ = (
-        "_keys", "_pickers", "changed", "children", "encoded_name", "freed_rowid", "is_logged", "is_sealed", "last_commit",
+        "_keys", "_pickers", "changed", "children", "encoded_name", "freed_rowid", "has_secondary_children",
+        "is_logged", "is_sealed", "last_commit",
         "name", "parents", "recent", "redefined_at", "shape", "shard", "users", "wanted_by",
     )  # fmt: skip
 
@@ -190,6 +204,7 @@ class Table:
         self.shape: Shape
         self.parents: Sequence[Reference] = ()
         self.children: Sequence[Reference] = ()
+        self.has_secondary_children = False
         self._keys: dict[tuple[str, ...], tuple[KeyOf, KeyOf | None]] = {}
         self._pickers: dict[Collection[str], Callable[[Row], Any]] = {}
 
@@ -220,6 +235,10 @@ class Table:
         keys = values if fold is None else [fold(each) for each in values]
         return Range(key_of, keys if len(keys) < 2 else set(keys))
 
+    def index_key(self, columns: tuple[str, ...], values: Sequence[Any]) -> Hashable:
+        """Return the lock key of a value in a secondary unique key. Those who find a row by that value lock it first."""
+        return columns, *self.with_values(columns, (tuple(values),)).keys
+
     def range_of(self, search: Search, params: Params) -> Range:
         """Return the rows that a search matches, leaving its probe and its bound aside."""
         found = self.with_values(search.columns, (tuple([params[at] for at in search.places]),))
@@ -243,16 +262,23 @@ class Table:
         owner.has_passed |= len(respected) < len(self.users)
         return respected
 
-    def blocks_search(self, owner: TransactionParts, wanted: Range, *, shared: bool) -> Blocked | None:
+    def blocks_search(self, owner: TransactionParts, wanted: Range, entry: Picker | None, *, shared: bool) -> Blocked | None:
         for other in self.others(owner):
             if other.owner is owner:
                 continue
             if other.is_whole:
                 return Blocked(self, (other.owner,), lasts=other.has_locks)
             if other.changes:
-                for _, key, old, new in other.candidates(wanted):
-                    if wanted.has(old) or wanted.has(new):
-                        return Blocked(self, (other.owner,), key, shared)
+                for change in other.candidates(wanted):
+                    if alters(change, entry) and (wanted.has(change[2]) or wanted.has(change[3])):
+                        return Blocked(self, (other.owner,), change[1], shared)
+        return None
+
+    def blocks_entry(self, owner: TransactionParts, key: Hashable, entry: Picker) -> Blocked | None:
+        for other in self.others(owner):
+            if other.owner is not owner and other.holds(key, shared=True):
+                if other.is_whole or any(change[1] == key and alters(change, entry) for change in other.changes):
+                    return Blocked(self, (other.owner,), key, True).without_turn()
         return None
 
     def blocks_row(self, others: Collection[Footprint], mine: Footprint, key: Hashable, *, shared: bool) -> Blocked | None:
@@ -268,7 +294,9 @@ class Table:
         if key not in mine.rows and (blocked := self.blocks_row(others, mine, key, shared=False)) is not None:
             return blocked
         for other in others:
-            if (other.searches or other.frees) and other is not mine:
+            if (other.searches or other.frees or other.entries) and other is not mine:
+                if any(alters(change, entry) for entry in other.entries.get(key, ())):
+                    return Blocked(self, (other.owner,), lasts=partial(contains, other.entries, key))
                 if blocked := other.searches_for(old) or other.searches_for(new):
                     return blocked
                 if other.frees and new is not None and (freed := self._freed(other, old, new)):

@@ -163,6 +163,12 @@ class Statements:
                 with self._mutex:
                     transaction.lock_range(table, wanted, shared=shared, keeps=keeps)
 
+    def _lock_index_key(self, search: Search, params: Params, shared: bool) -> None:
+        """Lock the value of a secondary unique key by which a row has been found."""
+        table = self._image.table(search.table)
+        with self._mutex:
+            self.branch.lock_found(table, (table.index_key(search.columns, [params[at] for at in search.places]),), shared=shared)
+
     def _narrowed(self, table: Table, search: Search, wanted: Range, params: Params) -> Range:
         """Restrict a search to the keys that it looks up, and end it at the last row within its LIMIT."""
         if (probe := search.probe) is not None and (keys := self._side(probe.query.sql, probe.query.params(params))) is not None:
@@ -228,6 +234,10 @@ class Statements:
         try:
             # One row that is locked by its unique key needs no search.
             by_key = len(searches) == len(matches) == 1 and searches[0].is_unique
+            if by_key and is_brief and searches[0].is_secondary:
+                found = self._reads.in_image(matches[0].sql, matches[0].params, transaction.watch, False)
+                if found is not None and found.rows:
+                    self._lock_index_key(searches[0], params, shared)
             if not (by_key and is_brief and self._lock_few(matches[0], shared, refreshes, False)):
                 self._lock_searches(searches, params, shared=shared or not matches)
                 if is_brief:
@@ -241,8 +251,8 @@ class Statements:
         finally:
             self._latch.release()
         for each in matches:
-            with closing(self._latest(each.sql, each.params, statement.tables or (each.table,), inline)) as found:
-                while batch := found.fetch(BATCH_ROWS):
+            with closing(self._latest(each.sql, each.params, statement.tables or (each.table,), inline)) as many:
+                while batch := many.fetch(BATCH_ROWS):
                     self._locked(inline, partial(self._lock_found, each.table, batch, shared, refreshes))
         return self._latest(statement.sql, params, statement.tables, inline)
 
@@ -262,8 +272,11 @@ class Statements:
             rowids: Any = handle.execute(find, params).fetchall()
             if not rowids:
                 return None
+            table = image.tables.get(name) or image.table(name)
+            if table.shape.secondary and (search := statement.searches()[0]).is_secondary:
+                self._lock_index_key(search, params, shared)
             with self._mutex:
-                transaction.lock_rows(image.tables.get(name) or image.table(name), rowids[0], shared=shared)
+                transaction.lock_rows(table, rowids[0], shared=shared)
             if transaction.stale is not None:
                 transaction.stale.refreshed.add((name, rowids[0][0]))
             found: Packets | list[Row] | None
@@ -334,16 +347,25 @@ class Statements:
             table = self._image.table(lookup.tables[0])
             with self._mutex:
                 self.branch.claim_values(table, claims)
-            self._lock_searches(lookup.searches(), params, shared=True, keeps=False)
-            return bool(self._unlimited(lookup.sql, params, 1, inline=inline))
+            return bool(self._first(table, lookup, params, inline))
 
         return self._locked(inline, work)
 
+    def _first(self, table: Table, lookup: Planned, params: Params, inline: bool) -> list[Row]:
+        """Wait for the changes that add or remove a row with a key, and return the first such row's rowid."""
+        for search in lookup.searches():
+            wanted, entry = table.range_of(search, params), table.picker(search.uses)
+            with self._mutex:
+                self.branch.lock_range(table, wanted, shared=True, keeps=False, entry=entry)
+        return self._unlimited(lookup.sql, params, 1, inline=inline)
+
     def lock_first(self, lookup: Planned, params: Params, *, inline: bool) -> bool:
         def work() -> bool:
-            self._lock_searches(lookup.searches(), params, shared=True, keeps=False)
-            found = self._unlimited(lookup.sql, params, 1, inline=inline)
-            self._lock_found(lookup.tables[0], found, True, False)
+            table = self._image.table(lookup.tables[0])
+            found = self._first(table, lookup, params, inline)
+            with self._mutex:
+                for row, search in zip(found, lookup.searches(), strict=False):
+                    self.branch.lock_entry(table, row[0], search.columns, table.picker(search.uses))
             return bool(found)
 
         return self._locked(inline, work)
@@ -390,6 +412,8 @@ class Statements:
             written = Written(changed, connection.last_insert_rowid(), rows)
             if searches and not (capture.rows or capture.matched or len(changes) > mark):
                 self._lock_searches(searches, params, shared=False)
+            elif searches and searches[0].is_secondary:
+                self._lock_index_key(searches[0], params, False)
             self._take(capture)
             return written
         except BaseException as failed:  # noqa: BLE001 (it is raised again, translated)
@@ -416,12 +440,25 @@ class Statements:
                 transaction.lock_changes(changes)
                 for name, rowid in matched:
                     transaction.lock_matched(image.table(name), rowid)
-                for name, rowid in parents:
-                    transaction.lock_rows(image.tables.get(name) or image.table(name), (rowid,), shared=True)
+                if parents:
+                    self._hold(parents, changes)
         if must_spill:
             transaction.spill()
         if capture.problem is not None and image.capture is not capture:
             raise capture.problem
+
+    def _hold(self, parents: list[Any], changes: list[Any]) -> None:
+        """Share-lock parent rows, by each key to which the changed tables refer."""
+        transaction, image = self.branch, self._image
+        references: Sequence[Reference] = ()
+        for name, rowid in parents:
+            parent = image.tables.get(name) or image.table(name)
+            if not parent.has_secondary_children:
+                transaction.lock_rows(parent, (rowid,), shared=True)
+                continue
+            references = references or [each for table in {change[0] for change in changes} for each in table.parents]
+            for columns in [each.other_columns for each in references if each.other == name] or [()]:
+                transaction.share_key(parent, rowid, columns)
 
     def _overflow(self, capture: Capture) -> None:
         try:
@@ -454,7 +491,7 @@ class Statements:
             if is_about_rows and image.is_open:
                 self._lock_searches(searches, params, shared=False)
                 if isinstance(failed, UniqueViolation):
-                    self._lock_duplicates(sql, params)
+                    self._lock_duplicates(sql, params, failed)
         except Exception as instead:  # noqa: BLE001 (MustWait, or an error that comes first)
             return instead
         return failed
@@ -463,8 +500,7 @@ class Statements:
         transaction = self.branch
         with self._mutex:
             transaction.lock_changes(changes)
-            for name, rowid in capture.parents:
-                transaction.lock_rows(self._image.table(name), (rowid,), shared=True)
+            self._hold(capture.parents, changes)
             if isinstance(failed, RaisedByTrigger):
                 if capture.unread:
                     table = self._image.table(capture.unread)
@@ -482,14 +518,14 @@ class Statements:
                 related = self._image.table(reference.other)
                 self.branch.lock_range(related, related.with_values(reference.other_columns, (key(row),)), shared=True)
 
-    def _lock_duplicates(self, sql: str, params: Params) -> None:
+    def _lock_duplicates(self, sql: str, params: Params, problem: UniqueViolation) -> None:
         """Share-lock the rows that have caused a duplicate key. If another transaction has written one, it may not stay."""
         transaction = self.branch
         if not transaction.is_alone or len(transaction.engine.open) > (transaction in transaction.engine.open):
             for name, rowid in self._image.rows_in_the_way(sql, params):
                 table = self._image.table(name)
                 with self._mutex:
-                    transaction.lock_rows(table, (rowid,), shared=True, waits_in_turn=False)
+                    transaction.share_key(table, rowid, problem.columns, waits_in_turn=False)
 
     def write_many(self, sql: str, rows: Iterable[Params], *, independent: bool = False, renumbers: bool = False) -> Written:
         transaction, total, done = self.branch, Written(0, 0), 0

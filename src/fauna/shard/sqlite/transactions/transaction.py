@@ -24,7 +24,7 @@ from fauna.shard.shard import READ_COMMITTED, SERIALIZABLE, Planned, Transaction
 from fauna.shard.sqlite.errors import has_ended
 from fauna.shard.sqlite.parts import EngineParts, ShardParts
 from fauna.shard.sqlite.transactions.changes import BYTES_IN_MEMORY, ROWS_IN_MEMORY, Change, Changes
-from fauna.shard.sqlite.transactions.locks import Blocked, Footprint, Range, Reference, Table, all_rows
+from fauna.shard.sqlite.transactions.locks import Blocked, Footprint, Picker, Range, Reference, Table, all_rows
 from fauna.shard.sqlite.transactions.snapshots import Snapshot
 from fauna.shard.sqlite.transactions.stale_reads import READS_MAX, StaleReads
 from fauna.shard.sqlite.transactions.statements import Statements
@@ -40,6 +40,7 @@ _LISTED_BYTES_MAX: Final = 64 << 20
 _SEARCHES_MAX: Final = 100_000  # each further one locks its whole table
 _LOCKED_ROWS_TESTED_MAX: Final = 64
 _FOUND_LISTS_MAX: Final = 64
+_ENTRIES_MAX: Final = 1_000  # of a table; further ones lock their rows
 _CLAIMS_OF_ROW_MAX: Final = 64  # a table has no more keys
 _INLINE_ROWS_MAX: Final = 500  # of a transaction that ends on the event loop
 _INLINE_BYTES_MAX: Final = 1 << 20
@@ -47,11 +48,15 @@ _COURTESY_S: Final = 1.0  # how long a transaction lets waiting DDL go first
 _UNPLANNED: Final = sys.maxsize
 _DEADLOCK: Final = 1213
 
+_RowLocks = tuple[tuple[Footprint, list[Hashable], bool], ...]
+"""Keys by table, with whether their locks are shared."""
+
 
 class Transaction:
     """Implements `shard.Transaction`. One thread uses it at a time; others change its locks and its wait under the mutex.
 
     counters    the next AUTO_INCREMENT values to store with the commit, by shard and table id
+    granted     the locks that the running statement has got by waiting
     has_passed  it has taken over a lock from a commit that was not durable yet
     upserts     the running statement is an INSERT that may overwrite rows
     undos       counts its partial rollbacks
@@ -59,7 +64,7 @@ class Transaction:
     """
 
     __slots__ = (
-        "_claims", "_found", "upserts",
+        "_claims", "_found", "granted", "upserts",
         "_courteous_until_s", "_kept", "_marks", "_planned", "_savepoints", "_searches", "statements", "changes",
         "counters", "engine", "footprints", "has_passed", "has_views", "is_alone", "lock_wait_timeout_s", "reads_latest",
         "snapshot", "stale", "state", "terms", "undos", "wait", "waiters", "watch",
@@ -92,7 +97,8 @@ class Transaction:
         self._planned = _UNPLANNED  # `Engine.definitions` when the running statement's plan was checked
         self._courteous_until_s = 0.0
         self._claims: tuple[Hashable, ...] = ()
-        self._found: tuple[tuple[Footprint, list[Hashable], bool], ...] = ()  # see `lock_found`
+        self._found: _RowLocks = ()  # see `lock_found`
+        self.granted: _RowLocks = ()
         self.upserts = False
 
     # -- state
@@ -215,8 +221,10 @@ class Transaction:
         return problem
 
     def pause(self, retried: bool) -> None:
-        if self.wait is not None and not retried:
-            self.stop_waiting()
+        if not retried:
+            if self.wait is not None:
+                self.stop_waiting()
+            self.granted = ()
         self._planned, self._found = _UNPLANNED, ()
         if self._claims:
             with self.engine.mutex:
@@ -312,9 +320,13 @@ class Transaction:
             raise error("LOCK_WAIT_TIMEOUT")
         self._drop_searches()
         self._drop_claims()
-        self._drop_found()
+        found, self._found = self._found, ()
+        self._unlock(found)
         wait = waits.begin(self, blocked, timeout_s, self.watch)
-        while wait.is_waiting and not wait.gives_way and (victim := waits.victim(self, wait.blocked)) is not None:
+        while wait.is_waiting and not wait.gives_way and (cycle := waits.cycle(self, wait.blocked)):
+            if any(isinstance(each, Transaction) and each._gives_back() for each in cycle):
+                continue
+            victim = min(cycle, key=lambda each: each.weight)
             victim = self if self.is_alone or not isinstance(victim, Transaction) else victim
             assert victim.wait is not None
             if victim.is_alone:  # it starts again anyway, so it gives way without an error
@@ -327,10 +339,17 @@ class Transaction:
                 waits.end(victim.wait, "LOCK_DEADLOCK")
         raise MustWait(wait)
 
+    def _gives_back(self) -> bool:
+        """Free the rows that the waiting statement has got by earlier waits, and return whether there were any."""
+        granted, self.granted = self.granted, ()
+        self._unlock(granted)
+        return bool(granted)
+
     def _give_way(self) -> None:
         if self.wait is not None and self.wait.gives_way and self.is_alone and not self.has_written:
             for mine in self.footprints.values():
                 mine.rows, mine.shares, mine.is_whole, mine.wanted = {}, set(), False, None
+                mine.entries.clear()
             self.engine.waits.serve(self)
 
     def _drop_searches(self) -> None:
@@ -341,13 +360,13 @@ class Transaction:
             if self.waiters:
                 self.engine.waits.serve(self)
 
-    def lock_range(self, table: Table, wanted: Range, *, shared: bool, keeps: bool = True) -> None:
-        """Take step 1 for one search. Unless it `keeps` the range, it only waits for the changes there, and gets no lock."""
+    def lock_range(self, table: Table, wanted: Range, *, shared: bool, keeps: bool = True, entry: Picker | None = None) -> None:
+        """Take step 1 for one search. Unless it `keeps` the range, it gets no lock, and only waits for changes of the `entry`."""
         mine = self.footprints.get(table) or self._enter(table, shared=shared)
         if self.engine.moved_at > self._planned:
             self._plan_again()
         if len(table.users) > 1:
-            blocked = table.blocks_search(self, wanted, shared=shared)
+            blocked = table.blocks_search(self, wanted, entry, shared=shared)
             if blocked is None and shared and keeps:
                 blocked = _locked_row_in(table, [each for each in table.others(self) if each is not mine], wanted)
             if blocked is not None:
@@ -374,6 +393,25 @@ class Transaction:
             elif key not in mine.shares:
                 mine.keep(all_rows(), [])
 
+    def share_key(self, table: Table, rowid: int, columns: tuple[str, ...], *, waits_in_turn: bool = True) -> None:
+        """Share-lock a row that a check has found by these columns; only its entry, if they are a secondary unique key."""
+        if columns in table.shape.secondary:
+            self.lock_entry(table, rowid, columns, table.picker(columns))
+        else:
+            self.lock_rows(table, (rowid,), shared=True, waits_in_turn=waits_in_turn)
+
+    def lock_entry(self, table: Table, key: int, columns: tuple[str, ...], entry: Picker) -> None:
+        """Keep a row that was found by these columns from being deleted, and the values of `entry` from being changed."""
+        mine = self.footprints.get(table) or self._enter(table, shared=True)
+        if (blocked := table.blocks_entry(self, key, entry)) is not None:
+            self.wait_for(blocked)
+        if len(mine.entries) >= _ENTRIES_MAX:
+            self.lock_rows(table, (key,), shared=True, waits_in_turn=False)
+        elif entry not in mine.entries.get(key, ()):
+            if columns in table.shape.secondary and (row := table.shard.image.row(table, key)) is not None:
+                self.lock_rows(table, (table.index_key(columns, table.picker(columns)(row)),), shared=True, waits_in_turn=False)
+            mine.entries.setdefault(key, set()).add(entry)
+
     def lock_found(self, table: Table, keys: Sequence[Hashable], *, shared: bool) -> None:
         """Lock rows that a search has found. A statement that waits frees them: it has not locked them in the order of their
         keys, on which applications rely to avoid deadlocks."""
@@ -383,15 +421,14 @@ class Transaction:
             self._found += ((mine, [key for key in keys if key not in held], shared),)
         self.lock_rows(table, keys, shared=shared)
 
-    def _drop_found(self) -> None:
-        found, self._found = self._found, ()
-        for mine, keys, shared in found:
+    def _unlock(self, locks: _RowLocks) -> None:
+        for mine, keys, shared in locks:
             for key in keys:
                 if shared:
                     mine.shares.discard(key)
                 elif mine.rows.get(key, ()) is None:
                     del mine.rows[key]
-        if found and self.waiters:
+        if locks and self.waiters:
             self.engine.waits.serve(self)
 
     def claim_values(self, table: Table, values: Iterable[Hashable]) -> None:
@@ -454,7 +491,8 @@ class Transaction:
         other = table.shard.tables.get(reference.other)
         if other is not None and len(other.users) > (self in other.users):
             wanted = other.with_values(reference.other_columns, (table.picker(reference.columns)(row),))
-            if (blocked := other.blocks_search(self, wanted, shared=True)) is not None:
+            entry = other.picker(reference.other_columns) if reference.other_columns else None
+            if (blocked := other.blocks_search(self, wanted, entry, shared=True)) is not None:
                 self.wait_for(blocked.without_turn())
 
     def must_be_fresh(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row) -> None:

@@ -4,6 +4,7 @@
     A wants row 2: it waits for B      B wants row 1: that closes a cycle, and the one that has done less is rolled back
 
 A waiter blocks no thread. It has a ticket, and its statement runs again when that is done. The waiters for a row get it in turn.
+A statement may thus have a row while it waits for one that InnoDB would have locked first. In a cycle it gives that row back.
 """
 
 from __future__ import annotations
@@ -62,7 +63,7 @@ class Wait(OneShot):
 
 
 class Waits:
-    """The lock waits of an instance. `begin`, `victim` and `serve` require the mutex."""
+    """The lock waits of an instance. `begin`, `cycle` and `serve` require the mutex."""
 
     def __init__(self, mutex: threading.RLock, *, timer: bool) -> None:
         self._mutex = mutex
@@ -83,19 +84,19 @@ class Waits:
                 wait.interrupt()
         return wait
 
-    def victim(self, owner: Waiter, blocked: Blocked) -> Any:
-        """Return the transaction that must give way if `owner` waits for this, or None if that closes no cycle."""
+    def cycle(self, owner: Waiter, blocked: Blocked) -> tuple[Any, ...]:
+        """Return the transactions that wait for each other if `owner` waits for this, or none."""
         seen: set[Waiter] = set()
         paths: list[tuple[Any, ...]] = [(owner, holder) for holder in blocked.holders]
         while paths:
             path = paths.pop()
             last = path[-1]
             if last is owner:
-                return min(path[:-1], key=lambda each: each.weight)
+                return path[:-1]
             if last not in seen and last.wait is not None and last.wait.is_waiting and not last.wait.gives_way:
                 seen.add(last)
                 paths += [(*path, holder) for holder in last.wait.blocked.holders]
-        return None
+        return ()
 
     def serve(self, holder: Waiter, *, has_ended: bool = False) -> None:
         """Look at the waiters of a transaction that has released something, and wake those that may go on."""
@@ -112,13 +113,14 @@ class Waits:
                 holders = [
                     each.owner for each in table.users.values() if each.owner is not owner and each.holds(key, shared=shared)
                 ]
-                if holders and self.victim(owner, blocked := Blocked(table, holders, key, shared)) is None:
+                if holders and not self.cycle(owner, blocked := Blocked(table, holders, key, shared)):
                     wait.blocked = blocked
                     holders[0].waiters.append(wait)
                     continue
                 mine = owner.footprint(table)
                 mine.wanted = None
-                if not holders:
+                if not holders and key not in (mine.shares if shared else mine.rows):
+                    owner.granted += ((mine, [key], shared),)
                     mine.shares.add(key) if shared else mine.rows.setdefault(key)
             wait.is_waiting = False
             wait.complete()
