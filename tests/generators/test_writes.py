@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
+from random import Random
+from typing import Any
 
+import pymysql
 import pytest
 
 from tests.generators import writes
@@ -49,6 +52,74 @@ def test_writes_agree_on_a_cluster_with_several_shards(mariadb_server: Server, f
     with sharded_cluster(shards) as group:
         report = writes.run([mariadb_server.port, faunadb_server.port, group.node.port], shards * 100, 3000, differences_max=1)
     assert not report.differences, str(report.differences[0])
+
+
+_REPEATED_SCHEMA = (
+    "CREATE TABLE t (id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, k INT UNIQUE, v VARCHAR(2) NOT NULL DEFAULT 'd', j JSON)",
+    "CREATE TABLE p (k INT PRIMARY KEY, n INT NOT NULL)",
+    "CREATE TABLE log (id INT AUTO_INCREMENT PRIMARY KEY, what VARCHAR(20), n BIGINT)",
+    "SET @n = 0",
+)
+_REPEATED_TRIGGERS = (
+    "CREATE TRIGGER a BEFORE INSERT ON t FOR EACH ROW SET NEW.v = UPPER(NEW.v)",
+    "CREATE TRIGGER b AFTER INSERT ON t FOR EACH ROW UPDATE p SET n = n + 1 WHERE k = NEW.k",
+    "CREATE TRIGGER c AFTER UPDATE ON t FOR EACH ROW INSERT INTO log (what, n) VALUES (CONCAT(OLD.v, NEW.v), NEW.id)",
+    "CREATE TRIGGER d BEFORE DELETE ON t FOR EACH ROW IF OLD.k % 7 = 0 THEN SIGNAL SQLSTATE '45000'; END IF",
+    # Its last statement leaves the event loop, after the others have had their effects.
+    "CREATE TRIGGER e AFTER UPDATE ON p FOR EACH ROW BEGIN SET @n = @n + 1; INSERT INTO log (what, n) VALUES ('p', @n);"
+    " IF NEW.n % 3 = 0 THEN INSERT INTO log (what, n) SELECT 'selected', NEW.k; END IF; END",
+)
+_REPEATED = (
+    "INSERT INTO t (k, v) VALUES (#, $)",
+    "INSERT INTO t (id, k, v) VALUES (DEFAULT, # + 1, CONCAT($, '')) RETURNING id, v",
+    "INSERT INTO t (k, v, j) VALUES (#, $, '[#]'), (#, $, NULL), (#, DEFAULT, '1') RETURNING id",
+    "INSERT IGNORE INTO t (k, v) VALUES (#, $), (#, $)",
+    "INSERT INTO t (k, v) VALUES (#, $) ON DUPLICATE KEY UPDATE v = VALUES(v)",
+    "INSERT INTO t (k, v) VALUES (#, $), (#, $), (#, $) ON DUPLICATE KEY UPDATE v = VALUES(v)",
+    "INSERT INTO p VALUES (#, 0), (#, 0), (#, 0)",
+    "INSERT INTO p VALUES (#, 1), (#, 1) ON DUPLICATE KEY UPDATE n = n + 1",
+    "INSERT INTO log (what) VALUES ($), ($), ($), ($)",
+    "INSERT INTO log (id, n) VALUES (#0, 1), (#0, 2) ON DUPLICATE KEY UPDATE n = VALUES(n)",
+    "UPDATE t SET v = $ WHERE k = #",
+    "UPDATE t SET v = $ WHERE k IN (#, #, #)",
+    "UPDATE t SET v = $ WHERE k > # ORDER BY k LIMIT 2",
+    "UPDATE p SET n = n + 1 WHERE k = # LIMIT 1",
+    "UPDATE t JOIN log ON log.id = t.k SET t.j = '2' WHERE t.k = #",
+    "DELETE FROM t WHERE k BETWEEN # AND # ORDER BY k LIMIT 3",
+    "DELETE FROM t WHERE k IN (#, #, #, #)",
+    "DELETE a FROM p a WHERE a.k = #",
+)
+
+
+def _replies(server: Server, script: list[str]) -> list[Any]:
+    server.query("DROP DATABASE IF EXISTS repeated")
+    server.query("CREATE DATABASE repeated")
+    replies: list[Any] = []
+    with server.connect(database="repeated") as connection, connection.cursor() as cursor:
+        for sql in script:
+            try:
+                affected, rows = cursor.execute(sql), cursor.fetchall()
+                # After an upsert of several rows, MariaDB reports the id of the last even if that has not changed.
+                number = None if "), (" in sql and "DUPLICATE" in sql else cursor.lastrowid
+                reply = rows or (affected, number, cursor.warning_count, cursor._result.message)
+            except pymysql.MySQLError as problem:
+                reply = problem.args[0]
+                cursor.execute("DO LAST_INSERT_ID(0)")  # it is undefined after a failure
+            cursor.execute("SELECT LAST_INSERT_ID()")
+            replies.append((sql, reply, cursor.fetchall()))
+    server.query("DROP DATABASE repeated")
+    return replies
+
+
+@pytest.mark.parametrize("triggers", [(), _REPEATED_TRIGGERS], ids=["plain", "triggers"])
+def test_repeated_writes_agree(mariadb_server: Server, faunadb_server: Server, triggers: tuple[str, ...]) -> None:
+    """Cached plans take the fast paths, whose ids, counts and messages are compared too."""
+    dice = Random(1)
+    values = {"#": lambda: str(dice.randrange(1, 90)), "$": lambda: repr(dice.choice(["a", "b", "cd"] * 9 + ["long"]))}
+    script = ["".join([values[each]() if each in values else each for each in dice.choice(_REPEATED)]) for _ in range(400)]
+    script = [*_REPEATED_SCHEMA, *triggers, *script, *[f"SELECT * FROM {name} ORDER BY 1" for name in ("t", "p", "log")]]
+    for theirs, ours in zip(_replies(mariadb_server, script), _replies(faunadb_server, script), strict=True):
+        assert ours == theirs
 
 
 def test_shrinking_keeps_only_what_the_failure_needs() -> None:

@@ -34,19 +34,20 @@ class Counter:
         self.limit = limit
         self.lock = threading.Lock()
 
-    def take(self) -> int:
-        """Return the next value, or 0 near the end of the type."""
+    def take(self, count: int = 1) -> int:
+        """Take consecutive values and return the first, or 0 near the end of the type or of signed integers."""
         with self.lock:
             number = self.next
-            if number >= self.limit:
+            end = number + count
+            if end > self.limit or end >= INT64_MAX:
                 return 0
-            self.next = self.after_generated = number + 1
+            self.next = self.after_generated = end
             return number
 
-    def give_back(self, number: int) -> None:
+    def give_back(self, number: int, count: int = 1) -> None:
         """Undo `take`, unless other statements have taken values since."""
         with self.lock:
-            if self.next == number + 1:
+            if self.next == number + count:
                 self.next = number
 
     def seen(self, number: int) -> None:
@@ -121,6 +122,15 @@ class Numbers:
             self._reserve()
         number = self.upcoming
         self._check_range(number, row)
+        self.upcoming = number + self._increment
+        return number
+
+    def next_reserved(self) -> int:
+        """Do `row_begins` and `take` if the last interval has a value left that is a signed integer; otherwise return 0."""
+        number = self.upcoming
+        if number >= self._end or number > self._counter.limit or number > INT64_MAX or not self._rows_left:
+            return 0
+        self._rows_left -= 1
         self.upcoming = number + self._increment
         return number
 

@@ -140,7 +140,7 @@ class Inserter:
             self._by_batches(home, rows)
             return
         try:
-            written = self._write_many(home, map(self._numbered, rows))
+            written = self._write_many(home, map(self._numbered, rows) if plan.echoed else numbering.each(rows))
         except EngineError as problem:
             self.run.context.row = problem.row or self.run.context.row  # later rows may have been computed
             if problem.row == 1:

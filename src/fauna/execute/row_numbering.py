@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from fauna.execute.auto_increment import Counter, Mark, Numbers, counted_as, limit_of
 from fauna.execute.run import Counts, Run
@@ -85,6 +85,18 @@ class RowNumbering:
         else:
             numbers.given(number)
         return row
+
+    def each(self, rows: Iterator[Sequence[Stored]]) -> Iterator[Sequence[Stored]]:
+        """Do `numbered` for the rows of a plain INSERT, faster for those whose numbers are reserved already."""
+        numbers, at = self._numbers, self._at
+        for row in rows:
+            if numbers is None or row[at] is not None or not (number := numbers.next_reserved()):
+                yield self.numbered(row)
+                continue
+            self.generated = self.own_id = number
+            self.last = changed = list(row)
+            changed[at] = number
+            yield changed
 
     def settle(self) -> None:
         """Advance the counter past the value that the row supplied."""

@@ -71,6 +71,10 @@ class CachedPlan:
                 return False
         return self.spelling is None or self.spelling(text)
 
+    def serves_all(self, rows: Sequence[Sequence[object]], text: str) -> bool:
+        """Check `serves` for each row of an INSERT."""
+        return not (self.pinned or self.widths or self.spelling) or all(self.serves(row, text) for row in rows)
+
     def depends_on(self, index: int) -> bool:
         """Check whether the plan depends on more than the class of this literal."""
         return index in dict(self.pinned) or index in dict(self.widths)

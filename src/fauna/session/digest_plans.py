@@ -105,7 +105,7 @@ def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPla
     if len(segments) > 1 and any(_SETS_INSERT_ID.search(segment.digest) for segment in segments):
         raise MustPlanRowsTogether  # later rows may read the value
     for segment in segments:
-        rows = _rows(segment)
+        rows = rows_of(segment)
         kept = not (statement.wide or statement.constants_by_row)
         plan = plans.find(segment.digest, key, segment) if kept else None
         unchecked = rows[1:]
@@ -139,7 +139,7 @@ def _sample(session: State, segment: Normalized) -> Normalized:
     return sample
 
 
-def _rows(normalized: Normalized) -> list[tuple[Any, ...]]:
+def rows_of(normalized: Normalized) -> list[tuple[Any, ...]]:
     """Return the arguments of each row."""
     literals, tail = normalized.literals, normalized.tail
     if normalized.rows == 1:
@@ -154,5 +154,5 @@ def literals_at(normalized: Normalized | None, row: int) -> Sequence[Stored]:
         return ()
     if normalized.rows == 1 and not normalized.more:
         return normalized.literals
-    rows = [row for segment in (normalized, *normalized.more) for row in _rows(segment)]
+    rows = [row for segment in (normalized, *normalized.more) for row in rows_of(segment)]
     return rows[min(row, len(rows)) - 1]

@@ -88,7 +88,7 @@ class PlanCache:
         """Check whether `plan` is also valid for further rows of an INSERT; an uncached plan is valid only for its own."""
         for cached in self._plans.get((normalized.digest, scope)) or []:
             if cached.plan is plan:
-                return all(cached.serves(row, normalized.text) for row in rows)
+                return cached.serves_all(rows, normalized.text)
         return not rows
 
     def keep_variables(self, digest: str, scope: int, variables: tuple[VariableRead, ...]) -> None:

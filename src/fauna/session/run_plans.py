@@ -51,7 +51,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 BATCH_ROWS: Final = 512
-INLINE_ROWS_MAX: Final = 16  # of an INSERT that runs on the event loop
+INLINE_ROWS_MAX: Final = 64  # of an INSERT that runs on the event loop
 _BULK_ROWS_MIN: Final = 100  # smaller writes are too slow to outrun the sampling of statistics
 FIRST: Final = (SINGLE_SHARD,)
 Args = Sequence[Stored]

@@ -38,8 +38,9 @@ from fauna.session.digest_plans import MustPlanRowsTogether, insert_plans, liter
 from fauna.session.embedded_shards import EmbeddedShards
 from fauna.session.failures import failed, without_secrets_in_error
 from fauna.session.fastpath.bulk_insert import CHARACTERS_MIN, BulkInsert, bulk_insert
-from fauna.session.fastpath.choice import path_of
+from fauna.session.fastpath.choice import path_of, plans_of_rows
 from fauna.session.fastpath.flat_path import FlatPath, GaveUp
+from fauna.session.fastpath.insert_rows import insert_rows
 from fauna.session.fastpath.offload import OffloadedPlan, count_offloaded, offload_socket, prepared_read, text_read
 from fauna.session.fastpath.transaction_control import PATHS, of_text
 from fauna.session.long_planning import LONG_CHARACTERS, preparing, scanned
@@ -148,6 +149,10 @@ class Session(State):
                             break
                 elif (words := of_text(text)) is not None:
                     return self._flat.run(PATHS[type(words)], words, (), text, text, inline, replies)
+                elif normalized is None and len(text) < CHARACTERS_MIN:
+                    normalized = normalize(text, scope.flags)
+            if normalized is not None and (normalized.rows > 1 or normalized.more) and (plans := plans_of_rows(self, normalized)):
+                return self._flat.run(insert_rows, plans[0][0], plans, text, normalized.digest, inline, replies)
             running, failures = None, []
         except GaveUp as flat:
             running, failures = flat.statement, flat.failures
@@ -270,7 +275,7 @@ class Session(State):
     def _run_normalized(self, normalized: Normalized, first: Attempt | None = None, parsed: Parsed | None = None) -> Result:
         """Run a normalized statement.  `parsed` is its syntax tree, if that is already known."""
         if first is None and (normalized.rows > 1 or normalized.more):
-            return self._run_rows(normalized)
+            return self._run_rows(normalized, first)
         try:
             return self._guarded(
                 lambda: run_plans.run(self, plan_of(self, normalized, parsed), normalized.literals, self.packet_forms), first
@@ -279,11 +284,12 @@ class Session(State):
             self.transactions.statement_failed()
             return self._run_uncached()
 
-    def _run_rows(self, normalized: Normalized) -> Result:
+    def _run_rows(self, normalized: Normalized, first: Attempt | None = None) -> Result:
         """Run a multi-row INSERT … VALUES."""
-        run_plans.must_fit_event_loop(self, normalized.rows)
+        if first is None:
+            run_plans.must_fit_event_loop(self, normalized.rows)
         try:
-            return self.guarded(lambda: run_plans.insert(self, insert_plans(self, normalized)))
+            return self._guarded(lambda: run_plans.insert(self, insert_plans(self, normalized)), first)
         except MustPlanRowsTogether:
             return self._run_uncached()
 

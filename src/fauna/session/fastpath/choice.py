@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
+from fauna.parser.normalize import Normalized
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.writing import DeletePlan, InsertPlan, UpdatePlan
+from fauna.session.digest_plans import rows_of
 from fauna.session.fastpath.flat_path import Path
+from fauna.session.fastpath.insert_rows import Plans, insert_any
 from fauna.session.fastpath.select import lock_row, select
-from fauna.session.fastpath.write import change, insert
-from fauna.sqltypes import INTEGERS
+from fauna.session.fastpath.write import change, change_few, insert
+from fauna.session.state import State
+from fauna.sqltypes import INTEGERS, Stored
 
 
 def path_of(plan: Plan) -> Path | None:
@@ -27,13 +33,10 @@ def _choose(plan: Plan) -> Path | None:
     if plan.requirements.calls or plan.requirements.hashes or plan.sequences or plan.locks or getattr(plan, "notes", ()):
         return None
     if isinstance(plan, InsertPlan):
-        is_one_row = len(plan.rows) == 1 and plan.rows[0].values is not None and plan.selected is None
-        needs_more_steps = (
-            plan.upsert or plan.replacement or plan.ignore or plan.triggered or plan.view_check or plan.reads_back or plan.parents
-        )
-        auto = plan.columns[plan.auto].sql_type if plan.auto >= 0 else None
-        has_unusual_counter = auto is not None and (auto.kind not in INTEGERS or auto.is_big_unsigned)
-        return insert if is_one_row and not (needs_more_steps or has_unusual_counter) and plan.place is None else None
+        if not _has_plain_rows(plan):
+            return None
+        is_one_row = len(plan.rows) == 1 and plan.rows[0].values is not None
+        return insert if is_one_row and not (plan.upsert or plan.ignore or plan.reads_back) else insert_any
     statement = plan.statement
     if not statement.is_pure or statement.reads_past:
         return None
@@ -48,6 +51,35 @@ def _choose(plan: Plan) -> Path | None:
     elif plan.spread or plan.ignore or (plan.auto >= 0 if isinstance(plan, UpdatePlan) else plan.returning is not None):
         return None
     searches = statement.searches()
-    if len(searches) != 1 or not searches[0].is_unique:
+    if len(searches) != 1:
         return None
-    return lock_row if isinstance(plan, QueryPlan) else change
+    if isinstance(plan, QueryPlan):
+        return lock_row if searches[0].is_unique else None
+    return change if searches[0].is_unique else change_few
+
+
+def _has_plain_rows(plan: InsertPlan) -> bool:
+    """Tell whether the rows of an INSERT can be computed twice, and each is one write to the first shard."""
+    if plan.selected or plan.replacement or plan.triggered or plan.view_check or plan.returned or plan.parents or plan.place:
+        return False
+    if plan.auto >= 0 and plan.columns[plan.auto].sql_type.kind not in INTEGERS:
+        return False
+    upsert = plan.upsert
+    if upsert is not None and (upsert.by_row or upsert.keys or upsert.parents or plan.ignore or upsert.searches()):
+        return False
+    queries = [row.evaluate for row in plan.rows if row.evaluate is not None]
+    return all(query.is_pure and not (query.tables or query.reads_past) for query in queries)
+
+
+def plans_of_rows(session: State, normalized: Normalized) -> Plans | None:
+    """Return the cached plans of an INSERT with several rows, and their arguments, if the flat path can run them all."""
+    found: list[tuple[InsertPlan, Sequence[Sequence[Stored]]]] = []
+    for segment in (normalized, *normalized.more):
+        cached = session.instance.plans.kept(segment.digest, session.scope.key, segment)
+        if cached is None or not isinstance(plan := cached.plan, InsertPlan) or path_of(plan) is None:
+            return None
+        rows = rows_of(segment)
+        if plan.requirements.held_by is not session.security.granted_privileges or not cached.serves_all(rows, segment.text):
+            return None
+        found.append((plan, rows))
+    return found

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from fauna.native.library import ok_packet
 from fauna.plan.context import StatementContext, this_thread
+from fauna.plan.writing import InsertPlan
 from fauna.result import Result
 from fauna.result.packets import Replies
 from fauna.session import lifecycle
@@ -79,7 +80,8 @@ class FlatPath:
         session, storage, statement = self.session, self.storage, self._statement
         if (
             session.scope_is_old or session.scope.catalog is not storage.catalog or storage.gate is not None
-            or session.table_locks.active or self._statistics.bulk_rows and self._statistics.is_behind()
+            or session.table_locks.active
+            or self._statistics.bulk_rows and type(plan) is not InsertPlan and self._statistics.is_behind()
         ):  # fmt: skip
             raise GaveUp
         received_s = started_s = self._clock()

@@ -1,4 +1,4 @@
-"""The flat path of a write of one row: a plain INSERT, or an UPDATE or DELETE by a unique key.
+"""The flat path of an UPDATE or DELETE that is one short statement of the engine, and of a plain INSERT of one row.
 
 It goes from the arguments straight to the engine's `Statements`. If the engine refuses a row, the general path runs the statement
 again and explains that.
@@ -19,7 +19,7 @@ from fauna.result.packets import Replies
 from fauna.session.fastpath.flat_path import FlatPath
 from fauna.session.status.session_counters import rows_matched
 from fauna.shard.engine_errors import EngineError, NoSuchObject
-from fauna.sqltypes import Stored, Ticket
+from fauna.sqltypes import INT64_MAX, Stored, Ticket
 
 
 def writer_for(flat: FlatPath, plan: QueryPlan | InsertPlan | UpdatePlan | DeletePlan) -> Any:
@@ -84,6 +84,17 @@ def change(
     return flat.ok(replies, _ended(flat, writer), matched if flat.session.client.found_rows else changed, 0, info)
 
 
+def change_few(
+    flat: FlatPath, plan: UpdatePlan | DeletePlan, args: Sequence[Stored], replies: Replies | None
+) -> bytes | Result | None:
+    """Run an UPDATE or DELETE that may find many rows, without counting them first, until it once leaves the event loop.
+
+    Stopping it there costs a rebase of the image, which must be cheap and rare."""
+    if not flat.inline:
+        plan.path[0] = None
+    return change(flat, plan, args, replies) if flat.inline and not flat.storage.engine.has_large_changes else None
+
+
 def insert(flat: FlatPath, plan: InsertPlan, args: Sequence[Stored], replies: Replies | None) -> bytes | Result | None:
     """Run an INSERT."""
     counter, number, is_generated, auto = None, 0, False, plan.auto
@@ -100,7 +111,7 @@ def insert(flat: FlatPath, plan: InsertPlan, args: Sequence[Stored], replies: Re
     if counter is not None:
         is_generated = row[auto] is None
         number = counter.take() if is_generated else row[auto]
-        if type(number) is not int or number <= 0:
+        if type(number) is not int or not 0 < number < INT64_MAX:
             return None
         row = list(row)
         row[auto] = number

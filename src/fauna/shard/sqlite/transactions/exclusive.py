@@ -48,7 +48,9 @@ class Exclusive:
     changes_count = locks_count = 0
     weight = 1 << 62
 
-    def __init__(self, engine: EngineParts, terms: TransactionOptions, shards: Sequence[ShardParts], needs_room: bool = False) -> None:
+    def __init__(
+        self, engine: EngineParts, terms: TransactionOptions, shards: Sequence[ShardParts], needs_room: bool = False
+    ) -> None:
         """Begin. If it `needs_room`, it fails on a full disk like any client's commit; recovery uses what the WALs have left."""
         self._engine = engine
         self._needs_room = needs_room
