@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from fauna.catalog.schema import Column, Index, Table
 from fauna.ir import operations as o
@@ -33,7 +34,10 @@ def lookup_searches(dialect: Dialect, statement: KeyStatement) -> tuple[Search, 
     for key in keys:
         columns = _columns(table, key)
         tests = [_equal(table, c, part.length, values[given.index(c)]) for c, part in zip(columns, key.parts, strict=True)]
-        found.append(_search(dialect, table, list(zip(columns, tests, strict=True)), values, given if compares else columns))
+        search = _search(dialect, table, list(zip(columns, tests, strict=True)), values, given if compares else columns)
+        if any(column.generated and not column.stored for column in columns):
+            search = replace(search, virtual_key=(key.physical, tuple(map(given.index, columns))))
+        found.append(search)
     return tuple(found)
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from fauna.sqltypes import MustWait
 from tests.generators.interleavings import answer, database
-from tests.unit.session.private_views import assert_intact, script
+from tests.unit.session.concurrent_tables import assert_intact, script
 
 pytestmark = pytest.mark.configurations("pair")
 

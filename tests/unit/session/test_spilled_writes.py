@@ -9,7 +9,7 @@ import pytest
 
 from fauna.sqltypes import MustMove, MustWait
 from tests.generators.interleavings import answer, database, spilling
-from tests.unit.session.private_views import ELSEWHERE, assert_intact, create, script
+from tests.unit.session.concurrent_tables import ELSEWHERE, assert_intact, create, script
 from tests.unit.session.running import run_on
 
 SCHEMA = (

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.generators.interleavings import answer, database
-from tests.unit.session.private_views import ELSEWHERE, MARKS, assert_intact, create, script
+from tests.unit.session.concurrent_tables import ELSEWHERE, MARKS, assert_intact, create, script
 
 pytestmark = MARKS
 

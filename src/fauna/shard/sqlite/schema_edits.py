@@ -49,6 +49,12 @@ def without_expressions(definition: str, dependents: str) -> str:
     return definition
 
 
+def virtual_expressions(definition: str) -> dict[str, str]:
+    """Return the expression of each VIRTUAL column of a CREATE TABLE, in parentheses."""
+    clauses = [clause for clause in _generation_clauses(definition) if not definition.startswith(_STORED, clause[2])]
+    return {name: definition[start + len(_GENERATED) - 1 : end] for name, start, end in clauses}
+
+
 def _generation_clauses(definition: str) -> Iterator[tuple[str, int, int]]:
     """Yield each generated column's name, and the span of its `GENERATED ALWAYS AS (…)`."""
     opened: list[re.Match[str]] = []

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Collection, Hashable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from operator import itemgetter
 from typing import Any, Final
 
@@ -13,15 +14,22 @@ import apsw
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.searches import key_prefix
 from fauna.shard.sqlite.columns import is_without_rowid, read_columns
+from fauna.shard.sqlite.schema_edits import virtual_expressions
 from fauna.sqltypes import Row, Stored
 
 EqualKey = Callable[[str, str], Stored]
 """From a collation and a text to a key that is equal exactly for the texts that the collation calls equal."""
+Compute = Callable[[str, Row], Row | None]
+"""From a query and its parameters to its only row, or to None if it fails."""
 KeyOf = Callable[[Row], tuple[Hashable, ...]]
 
+UNKNOWN_KEY: Final = (object(),)
+"""The key of a row whose VIRTUAL columns cannot be computed. It may equal any other."""
 HIDDEN_ROWID: Final = "_rowid"
 _EXPRESSION: Final = -2  # the column number that SQLite reports for an index part that is an expression
 _PREFIX: Final = re.compile(r"substr\((\w+), 1, (\d+)\)", re.ASCII)
+_OF_EMPTY: Final = re.compile(r"i\d+_\d+e")  # the partial index of empty prefixes, which the key's main index covers here
+_DEFINITION: Final = "SELECT sql FROM sqlite_schema WHERE name = ?"
 
 
 def binary_equal_key(collation: str, text: str) -> Stored:
@@ -62,7 +70,8 @@ class Shape:
     rowid        the position of the column that is the rowid, or -1
     primary      the positions of the primary key of a table WITHOUT ROWID; otherwise empty
     reals        the positions of REAL columns that have a default
-    unique_keys  the keys besides the rowid; None if one cannot be computed from a stored row
+    unique_keys  the keys besides the rowid; None if one is not understood
+    virtual_keys  those with VIRTUAL columns, by index: the key of a row, which runs a query, and the key of the columns' values
     row_key      the one of them that InnoDB would take as the primary key, or None
     secondary    the columns of each of them that InnoDB would store in a secondary index
     key_columns  picks the values on which the unique keys depend
@@ -77,6 +86,7 @@ class Shape:
     primary: tuple[int, ...]
     reals: tuple[int, ...]
     unique_keys: tuple[KeyOf, ...] | None
+    virtual_keys: dict[str, tuple[KeyOf, KeyOf]]
     row_key: KeyOf | None
     secondary: frozenset[tuple[str, ...]]
     key_columns: Callable[[Row], Any]
@@ -91,7 +101,9 @@ class Shape:
         return f'SELECT {", ".join([f'"{name}"' for name in self.columns])} FROM "{self.name}" WHERE rowid = ?'
 
 
-def read_shape(connection: apsw.Connection, table: str, equal_key: EqualKey = binary_equal_key) -> Shape:
+def read_shape(
+    connection: apsw.Connection, table: str, equal_key: EqualKey = binary_equal_key, compute: Compute = lambda sql, params: None
+) -> Shape:
     """Read a table's shape. Raise NoSuchObject if there is no such table."""
     execute = connection.execute
     found = read_columns(execute, table)
@@ -100,11 +112,23 @@ def read_shape(connection: apsw.Connection, table: str, equal_key: EqualKey = bi
     stored, without_rowid = found.stored, is_without_rowid(execute, table)
     positions = {column.name: at for at, column in enumerate(stored)}
     rowid = positions[found.rowid] if found.rowid and not without_rowid else -1
-    keys = _unique_keys(connection, table, [positions.get(column.name, -1) for column in found.columns], positions)
-    keys_of = [comparable(at, collations, equal_key, lengths) for at, collations, lengths in keys or ()]
     metadata = [connection.column_metadata("main", table, column.name) for column in stored]
-    primary = next((place for place, key in enumerate(keys or ()) if all(metadata[at][2] for at in key[0])), None)
-    clustered = primary if rowid < 0 or found.rowid == HIDDEN_ROWID else None
+    keys = _unique_keys(connection, table)
+    keys_of, row_key, used = list[KeyOf](), None, set[str]()
+    virtual_keys, secondary = {}, set[tuple[str, ...]]()
+    for index, names, collations, lengths in keys or ():
+        if positions.keys() >= {*names}:
+            keys_of.append(comparable([positions[name] for name in names], collations, equal_key, lengths))
+            if row_key is None and all(metadata[positions[name]][2] for name in names):
+                row_key = keys_of[-1]
+            if row_key is not keys_of[-1] or rowid >= 0 and found.rowid != HIDDEN_ROWID:
+                secondary.add(names)
+        else:
+            key_of = comparable(range(len(names)), collations, equal_key, lengths)
+            sql, names = _computing(connection, table, names, positions)
+            keys_of.append(partial(_computed_key, key_of, partial(compute, sql), values_at([positions[each] for each in names])))
+            virtual_keys[index] = keys_of[-1], key_of
+        used.update(names)
     return Shape(
         table,
         tuple(positions),
@@ -115,28 +139,58 @@ def read_shape(connection: apsw.Connection, table: str, equal_key: EqualKey = bi
         tuple([positions[name] for name in found.key]) if without_rowid else (),
         tuple([at for at, column in enumerate(stored) if column.declared == "REAL" and column.default]),
         None if keys is None else tuple(keys_of),
-        None if primary is None else keys_of[primary],
-        frozenset([tuple([stored[at].name for at in key[0]]) for place, key in enumerate(keys or ()) if place != clustered]),
-        tuple if keys is None else values_at(sorted({at for key in keys for at in key[0]})),
+        virtual_keys,
+        row_key,
+        frozenset(secondary),
+        tuple if keys is None else values_at(sorted([positions[name] for name in used])),
     )
 
 
-def _unique_keys(connection: apsw.Connection, table: str, stored_at: list[int], positions: dict[str, int]) -> list[Any] | None:
-    """Return the positions, collations and prefix lengths of each unique index, the latest first, which is the primary key."""
+def _computed_key(
+    key_of: KeyOf, compute: Callable[[Row], Row | None], pick: Callable[[Row], Row], row: Row
+) -> tuple[Hashable, ...]:
+    values = compute(pick(row))
+    return UNKNOWN_KEY if values is None else key_of(values)
+
+
+def _computing(connection: apsw.Connection, table: str, names: Sequence[str], stored: Collection[str]) -> tuple[str, list[str]]:
+    """Return the query that computes these columns of a row, and the stored columns whose values are its parameters."""
+    virtual = virtual_expressions(str(connection.execute(_DEFINITION, (table,)).get))
+    given, computed = dict[str, None](), dict[str, None]()
+
+    def need(name: str, users: frozenset[str]) -> None:
+        if name in stored:
+            given[name] = None
+        elif name in virtual and name not in computed and name not in users:
+            for word in re.findall(r"\w+", virtual[name]):
+                need(word, users | {name})
+            computed[name] = None
+
+    def named(value: str, name: str) -> str:
+        return f'{value} COLLATE "{connection.column_metadata("main", table, name)[1]}" AS "{name}"'
+
+    for name in names:
+        need(name, frozenset())
+    sql = f"SELECT {', '.join([named('?', name) for name in given]) or 1}"
+    for name in computed:
+        sql = f"SELECT *, {named(virtual[name], name)} FROM ({sql})"
+    return f"SELECT {', '.join(names)} FROM ({sql})", list(given)
+
+
+def _unique_keys(connection: apsw.Connection, table: str) -> list[Any] | None:
+    """Return the name, columns, collations and prefixes of each unique index, the latest first, which is the primary key."""
     keys = []
     indexes: list[Any] = connection.execute(f'PRAGMA index_list("{table}")').fetchall()
-    for _, name, _, _, is_partial in [index for index in indexes if index[2]]:
+    for _, name, _, _, is_partial in [index for index in indexes if index[2] and not _OF_EMPTY.fullmatch(index[1])]:
         parts: list[Any] = [part for part in connection.execute(f'PRAGMA index_xinfo("{name}")') if part[5]]
         prefixes = []
         if expressions := sum([part[1] == _EXPRESSION for part in parts]):
-            prefixes = _PREFIX.findall(str(connection.execute("SELECT sql FROM sqlite_schema WHERE name = ?", (name,)).get))
+            prefixes = _PREFIX.findall(str(connection.execute(_DEFINITION, (name,)).get))
         if is_partial or len(prefixes) != expressions:
             return None
         key = []
-        for _, number, _, _, collation, _ in parts:
-            column, length = prefixes.pop(0) if number == _EXPRESSION else ("", 0)
-            key.append((positions.get(column, -1) if column else stored_at[number], collation, int(length)))
-        if any(part[0] < 0 for part in key):
-            return None
-        keys.append(tuple(zip(*key, strict=True)))
+        for _, number, column, _, collation, _ in parts:
+            column, length = prefixes.pop(0) if number == _EXPRESSION else (column, 0)
+            key.append((column, collation, int(length)))
+        keys.append((name, *zip(*key, strict=True)))
     return keys

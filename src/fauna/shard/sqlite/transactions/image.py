@@ -86,7 +86,7 @@ class Image:
         if table is None:
             shard, guard = self._shard, self.handle.guard
             with guard.suspended():
-                shape = read_shape(self.connection, name, shard.equal_key)
+                shape = read_shape(self.connection, name, shard.equal_key, self._compute)
             table = self.tables[name] = shard.table(name)
             if not table.users or getattr(table, "shape", None) is None:  # the ranges of its users keep their key functions
                 table.define(shape, (), ())
@@ -261,6 +261,13 @@ class Image:
                 return bool(outside_statement(self.rows, sql, params))
         except apsw.Error, FaunaError, EngineError:
             return True
+
+    def _compute(self, sql: str, params: Row) -> Row | None:
+        try:
+            with self.handle.guard.suspended():
+                return outside_statement(self.rows, sql, params)[0]
+        except apsw.Error, FaunaError, EngineError:
+            return None
 
     def rows_in_the_way(self, sql: str, params: Params) -> Sequence[tuple[str, int]]:
         """Return the rows whose unique keys an INSERT or UPDATE has violated: those that it would replace."""

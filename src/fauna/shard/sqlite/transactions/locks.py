@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple
 from fauna.chain.encoding import text
 from fauna.shard.searches import Params, Search, SideQuery
 from fauna.shard.sqlite.parts import ShardParts, TransactionParts
-from fauna.shard.sqlite.shapes import KeyOf, Shape, comparable, values_at
+from fauna.shard.sqlite.shapes import UNKNOWN_KEY, KeyOf, Shape, comparable, values_at
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.sqltypes import Row
 
@@ -241,6 +241,8 @@ class Table:
 
     def range_of(self, search: Search, params: Params) -> Range:
         """Return the rows that a search matches, leaving its probe and its bound aside."""
+        if search.virtual_key is not None and (known := self.shape.virtual_keys.get(search.virtual_key[0])) is not None:
+            return Range(known[0], (known[1](tuple([params[at] for at in search.virtual_key[1]])), UNKNOWN_KEY))
         found = self.with_values(search.columns, (tuple([params[at] for at in search.places]),))
         if search.confirm is not None:
             found.tests = (self.test(search.confirm, params),)
@@ -311,7 +313,9 @@ class Table:
         if shape.unique_keys is None:
             return other.changes
         for key_of in shape.unique_keys:
-            if None not in (key := key_of(new)) and (found := other.candidates(Range(key_of, (key,)))):
+            if (key := key_of(new)) is UNKNOWN_KEY:
+                return other.changes
+            if None not in key and (found := other.candidates(Range(key_of, (key, UNKNOWN_KEY)))):
                 return found
         return []
 

@@ -1,4 +1,4 @@
-"""What a transaction sees, and which conflicts it has, before and after its first plain SELECT."""
+"""When a transaction's snapshot begins, and what its searches and keys lock."""
 
 from __future__ import annotations
 
@@ -225,15 +225,14 @@ def test_a_row_that_has_left_the_searched_index_is_no_conflict(clients, change, 
         assert one.query(write) == 1
 
 
-_NOT_STORED = pytest.mark.xfail(strict=True, reason="a unique key that rows do not store is locked as a whole")
-
-
 @pytest.mark.parametrize(
     "columns",
     [
-        pytest.param("size INT AS (LENGTH(name)) VIRTUAL UNIQUE", marks=_NOT_STORED),
+        "size INT AS (LENGTH(name)) VIRTUAL UNIQUE",
         "UNIQUE (name(2))",
-        pytest.param("UNIQUE ((LOWER(LEFT(name, 2))))", marks=_NOT_STORED),
+        "UNIQUE ((LOWER(LEFT(name, 2))))",
+        "padded TEXT AS (CONCAT(name, ')')) VIRTUAL, loud VARCHAR(20) AS (IF(name = 'X', 'x', padded)) VIRTUAL, UNIQUE (loud(2))",
+        "raw BLOB AS (LOWER(name)) STORED, UNIQUE (raw(2))",
     ],
 )
 def test_computed_keys_lock_their_values_and_not_the_shard(clients, columns):
@@ -244,6 +243,11 @@ def test_computed_keys_lock_their_values_and_not_the_shard(clients, columns):
     for number in range(3, 12):  # on every shard
         assert errno(other, f"INSERT INTO label (id, name) VALUES ({number}, 'ABd')") == 1205
     assert run(one, "COMMIT", "SELECT id, name FROM label ORDER BY id") == [(1, "abc"), (2, "other")]
+    run(one, "BEGIN", "DELETE FROM label WHERE id = 1")
+    for number in range(3, 12):  # the rollback needs the freed value
+        assert errno(other, f"INSERT INTO label (id, name) VALUES ({number}, 'ABd')") == 1205
+        run(other, f"INSERT INTO label (id, name) VALUES ({number}, 'free')", f"DELETE FROM label WHERE id = {number}")
+    assert run(one, "ROLLBACK", "SELECT id, name FROM label ORDER BY id") == [(1, "abc"), (2, "other")]
 
 
 def test_a_locking_read_counts_and_locks_the_latest_rows(clients):

@@ -1,4 +1,4 @@
-"""Private views and table locks: what other writers wait for, and what a view sees and commits."""
+"""Concurrent writers: what they wait for, and what a transaction with uncommitted changes sees and commits."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import pytest
 
 from fauna.sqltypes import MustWait
 from tests.generators.interleavings import answer, database
-from tests.unit.session.private_views import ELSEWHERE, MARKS, assert_intact, create, script
+from tests.unit.session.concurrent_tables import ELSEWHERE, MARKS, assert_intact, create, script
 from tests.unit.session.running import run_on
 
 pytestmark = MARKS
@@ -77,7 +77,7 @@ def test_joins_and_serializable_lock_only_their_tables(shards):
             assert answer(second, "UPDATE u SET n = n + 1") == 10
 
 
-def test_results_and_failed_copies_do_not_keep_the_write_lock(pair):
+def test_results_and_failed_copies_do_not_block_other_writers(pair):
     first, second = pair
     enter_view(first, second)
     assert len(answer(first, "SELECT * FROM t")) == 1000
