@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from fauna.errors import error
 from fauna.txn import two_phase as tp
-from fauna.txn.two_phase import Decision, Verdict
+from tests.simulation.recovery import Decision, Verdict, recover
 
 SHARDS = 4
 REASON = error("LOCK_DEADLOCK")
@@ -90,7 +90,7 @@ class World:
         for shard in self.shards:
             shard.open.clear()
             shard.locks = set(shard.prepared)
-        while actions := tp.recover(self.decisions, {n: shard.prepared for n, shard in enumerate(self.shards)}):
+        while actions := recover(self.decisions, {n: shard.prepared for n, shard in enumerate(self.shards)}):
             for action in actions:
                 if self.dice.random() < 0.02:
                     self.say("CRASH in recovery")

@@ -187,7 +187,7 @@ class EmbeddedLink:
         """Select the database, creating it if it does not exist.
 
         As with SQLite's files, an embedding program then needs no setup step. Existence is checked first, because creating a
-        database needs the write lock, which another connection may hold.
+        database waits for any DDL that another connection is running.
         """
         try:
             self._session.use(database)

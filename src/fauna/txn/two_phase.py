@@ -2,7 +2,6 @@
 
     begin(gtrid, participants, held)   -> (state, actions)
     step(state, event)                 -> (state, actions)
-    recover(decisions, prepared, held) -> actions, after a crash
 
 The module has no I/O, clock or thread. The caller carries out the actions and reports their outcomes as events.
 
@@ -42,7 +41,8 @@ visibility with a *commit gate*:
     - Idempotence: Commit or Rollback of a gtrid that the shard does not know (1397) is reported as done. Rollback of an
       unprepared branch rolls it back if it is open. Prepare or CommitOnePhase of a lost branch is Refused.
     - Losses: a lost message needs no event. TimedOut, sent whenever the caller has waited long enough, retries or gives up.
-    - Recovery: after a crash, it calls `recover` until that returns nothing, before any shard accepts statements.
+    - Recovery: after a crash, it commits the prepared branches that have a COMMIT record and rolls back the others, before
+      any shard accepts statements.
     - A gtrid is never reused.
 
 **XA transactions.** After XA PREPARE only the client decides, even days later or after a crash; nothing here rolls the
@@ -54,7 +54,7 @@ Known limits: a read-only branch that is listed as a participant is treated like
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from dataclasses import dataclass
 from enum import Enum
 from typing import NamedTuple
@@ -461,45 +461,3 @@ def _unknown() -> SqlError:
 
 def _impossible(state: State, event: Event) -> AssertionError:
     return AssertionError(f"{type(event).__name__} while {state.phase.value}: {event}, {state}")
-
-
-# ── after a crash ──
-
-
-class Verdict(Enum):
-    COMMIT = "commit"
-    ABORT = "abort"
-
-
-class Decision(NamedTuple):
-    """The recorded outcome of a transaction, and the shards that must finish before the record may be forgotten."""
-
-    verdict: Verdict
-    participants: tuple[int, ...]
-
-
-def recover(
-    decisions: Mapping[str, Decision], prepared: Mapping[int, Collection[str]], held: Collection[str] = ()
-) -> tuple[Action, ...]:
-    """Return the remaining actions, given the durable records and the prepared branches of each responding shard.
-
-    A missing COMMIT record means abort, so none may still be in the process of being written. Running transactions (if only a
-    shard was down) must be in `held`, and are left alone. Call again with the new state until nothing is returned. A record
-    is forgotten in a later round than its commits, and only once all its participants have responded.
-    """
-    finish = tuple(
-        Commit(gtrid, shard) if is_committed(decisions, gtrid) else Rollback(gtrid, shard)
-        for shard in sorted(prepared)
-        for gtrid in sorted(prepared[shard])
-        if gtrid not in held
-    )
-    forget = tuple(
-        Forget(gtrid)
-        for gtrid, decision in sorted(decisions.items())
-        if gtrid not in held and all(s in prepared and gtrid not in prepared[s] for s in decision.participants)
-    )
-    return finish + forget
-
-
-def is_committed(decisions: Mapping[str, Decision], gtrid: str) -> bool:
-    return gtrid in decisions and decisions[gtrid].verdict is Verdict.COMMIT

@@ -14,8 +14,8 @@ from pathlib import Path
 
 from fauna.errors import SqlError, error
 from fauna.txn import two_phase as tp
-from fauna.txn.two_phase import Decision, Verdict
 from tests.golden import script
+from tests.simulation.recovery import Decision, Verdict, recover
 
 DIRECTORY = Path(__file__).parent
 
@@ -95,7 +95,7 @@ def _recover(words: str) -> tuple[tp.Action, ...]:
         m["gtrid"]: Decision(Verdict(m["verdict"]), tuple(map(int, m["shards"].split(",")))) for m in _DECISION.finditer(recorded)
     }
     shards = {int(m["shard"]): [gtrid for gtrid in m["gtrids"].split(",") if gtrid] for m in _PREPARED.finditer(prepared)}
-    return tp.recover(decisions, shards, held.split())
+    return recover(decisions, shards, held.split())
 
 
 def message(action: tp.Action) -> str:

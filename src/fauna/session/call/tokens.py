@@ -85,7 +85,7 @@ def revoke(session: State, token_id: str) -> Result:
 
     accounts = session.instance.accounts
     changed(accounts.acl)
-    accounts.revoking.append(token_id)  # the token fails at once, because its own transaction may hold the write lock
+    accounts.revoking.append(token_id)  # the token fails at once, because the change may wait for the token's own DDL
     try:
         change(session, changed)
     finally:
