@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import threading
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
+from itertools import product
 
 import pytest
 
@@ -258,3 +259,72 @@ def test_a_locking_read_counts_and_locks_the_latest_rows(clients):
     assert run(one, query.format("= 0"), "SELECT FOUND_ROWS()") == [(3,)]
     assert errno(other, "DELETE FROM job WHERE id = 9") == 1205
     assert run(other, query.format("< 3") + " SKIP LOCKED") == [(3,)]
+
+
+UNCOMMITTED = [
+    "INSERT INTO item VALUES (9, 1, 1, 0)",
+    "UPDATE item SET k = 1, g = 1 WHERE id = 2",
+    "UPDATE item SET k = 2, g = 2 WHERE id = 1",
+    "DELETE FROM item WHERE id = 1",
+    "SELECT * FROM item WHERE id = 1 FOR UPDATE",
+    "UPDATE source SET n = 7 WHERE id = 1",
+    "INSERT INTO source VALUES (9, 1)",
+    "DELETE FROM source WHERE id = 3",
+]
+AT_READ_COMMITTED = [
+    *[
+        f"UPDATE item SET n = n + 1 WHERE {where}"
+        for where in ("g = 1", "k = 1", "id = 9", "id = 2 AND g = 1", "id IN (3, 9)", "id > 2", "id > 1 AND g = 1", "g = 7")
+    ],
+    "UPDATE item SET n = n + 1 WHERE g = 1 ORDER BY id LIMIT 3",
+    "UPDATE IGNORE item SET n = CONCAT('x', g) WHERE g = 1",
+    "UPDATE item SET id = id + 100 WHERE g = 1",
+    "UPDATE item SET n = (SELECT SUM(n) FROM source) WHERE id = 1",
+    "UPDATE item SET n = (SELECT SUM(n) FROM source) WHERE k = 1",
+    "UPDATE item SET n = (SELECT n FROM source WHERE source.id = item.id) WHERE g = 1",
+    "UPDATE item SET n = 5 WHERE g = 1 AND EXISTS (SELECT 1 FROM source WHERE source.id = item.id AND source.n = 1)",
+    "UPDATE item SET n = (SELECT SUM(g) FROM item) WHERE id = 4",
+    "INSERT INTO item SELECT id + 100, 0, 0, n FROM source",
+    "INSERT INTO source SELECT id + 100, k FROM item WHERE g = 1",
+    "DELETE FROM item WHERE g = 1",
+    "UPDATE item JOIN source USING (id) SET item.n = source.n WHERE item.id = 1",
+]
+
+
+def outcome_without_waiting(watcher, connection, write, thread):
+    """Return a write's count and warnings, or "waits". InnoDB makes no semi-consistent read with a timeout of 0."""
+    running = thread.submit(connection.query, write)
+    while not wait([running], 0.005).done:
+        if run(watcher, "SHOW GLOBAL STATUS LIKE 'Innodb_row_lock_current_waits'")[0][1] != "0":
+            run(watcher, f"KILL QUERY {connection.thread_id()}")
+            assert running.exception().args[0] == 1317
+            return "waits"
+    return running.result(), run(connection, "SELECT @@warning_count")
+
+
+def outcomes_at_read_committed(server):
+    """Return what each write does, or that it waits, beside each uncommitted change."""
+    settings = {"database": "d", "init_command": "SET innodb_snapshot_isolation = OFF, tx_isolation = 'READ-COMMITTED'"}
+    found = {}
+    with (
+        server.database("d"),
+        server.connect(**settings) as one,
+        server.connect(**settings) as other,
+        ThreadPoolExecutor(1) as thread,
+    ):
+        run(one, "CREATE TABLE item (id INT PRIMARY KEY, k INT, g INT, n INT, KEY (k))")
+        run(one, "INSERT INTO item SELECT seq, IF(seq IN (1, 3), 1, seq), IF(seq IN (1, 3), 1, seq), 0 FROM seq_1_to_8")
+        run(one, "CREATE TABLE source (id INT PRIMARY KEY, n INT) SELECT seq AS id, 1 AS n FROM seq_1_to_4")
+        for change, write in product(UNCOMMITTED, AT_READ_COMMITTED):
+            run(one, "BEGIN", change)
+            run(other, "BEGIN")
+            outcome = outcome_without_waiting(one, other, write, thread)
+            found[change, write] = outcome, *[run(other, f"SELECT * FROM {name} ORDER BY id") for name in ("item", "source")]
+            run(other, "ROLLBACK")
+            run(one, "ROLLBACK")
+    return found
+
+
+def test_read_committed_waits_as_innodb_does(tested, mariadb_server):
+    expected = outcomes_at_read_committed(mariadb_server)
+    assert outcomes_at_read_committed(tested) == expected

@@ -87,6 +87,7 @@ class Run:
     must_be_current  raises NoSuchObject if the plan was made for an older catalog
     encrypted        returns the ciphertext of a value in the DETERMINISTIC column with that secret name
     stop_reason      returns the error of KILL or max_statement_time, if the statement must stop
+    semi_consistent  it is an UPDATE of one table at READ COMMITTED, on embedded shards; see semi_consistent.py
     fire             runs triggers, for plans whose rows have any
     reserve_ids      on a cluster, reserves AUTO_INCREMENT values; `autos` then serves only temporary tables
     next_row_id      on a cluster, replaces `row_ids`
@@ -117,6 +118,7 @@ class Run:
     next_row_id: Callable[[Table], int] | None = None
     unique_probes: UniqueProbes | None = None
     locking_duplicates: Callable[[], AbstractContextManager[None]] | None = None
+    semi_consistent: bool = False
 
     def counts_ids(self, table: Table) -> bool:
         """Tell whether `autos` has the table's counter."""

@@ -6,10 +6,11 @@ import json
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing, nullcontext
 from dataclasses import replace
+from functools import partial
 from itertools import batched, islice
 from typing import Final
 
-from fauna.catalog.placement import SINGLE_SHARD
+from fauna.catalog.placement import SINGLE_SHARD, spread_unique_keys
 from fauna.catalog.schema import Index, Table
 from fauna.errors import STOPPED, SqlError, error
 from fauna.execute.engine import COMPILER
@@ -18,6 +19,7 @@ from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_moves import move_row
 from fauna.execute.row_queries import OutsideView, Turns, must_be_in_view, query_row
 from fauna.execute.run import Args, Counts, Run, check, find_row, shard_after_move, update_counts, whole_row
+from fauna.execute.semi_consistent import locked_rows, passes_others
 from fauna.execute.triggers import has_after, settle_nulls
 from fauna.execute.unique_keys import claim
 from fauna.ir.row_statements import ReadOther, ReadRow
@@ -50,18 +52,18 @@ _LOCKED_AHEAD_MAX: Final = 1_000
 _FIRST: Final = (SINGLE_SHARD,)
 
 
-def _on_shards(run: Run, step: WriteOnShards, write: Callable[[Statements], None]) -> None:
+def _on_shards(run: Run, step: WriteOnShards, write: Callable[[int], None]) -> None:
     """Run `write` on each shard as one statement, counting the copies of a broadcast table once."""
     transaction, shards = run.transaction, step.shards
     if len(shards) == 1:
-        write(transaction.writer(shards[0]))
+        write(shards[0])
         return
     transaction.begin_statement()
     kept = False
     try:
         for shard in shards:
             before = run.context.matched, run.context.changed
-            write(transaction.writer(shard))
+            write(shard)
             if shard and step.copies:
                 run.context.matched, run.context.changed = before
         kept = True
@@ -75,9 +77,14 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
     statement = plan.statement
     params = assignments(statement.params, args, run.supply)
 
-    def write(writer: Statements) -> None:
+    def write(shard: int) -> None:
+        writer = run.transaction.writer(shard)
         try:
-            _write_matching(run, writer, plan, args, params)
+            rowids = _committed_rowids(run, plan, args, shard) if run.semi_consistent and _stays(plan.table, step) else None
+            if rowids is None:
+                _write_matching(run, writer, plan, args, params)
+            else:
+                _write_in_batches(run, writer, plan, args, rowids)
         except UniqueViolation as problem:
             raise _duplicate(run, writer, plan, args, problem) from None
         except EngineError as problem:
@@ -87,6 +94,21 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
     if plan.auto >= 0 and context.changed and run.counts_ids(plan.table):
         run.autos.updated(plan.table, run.transaction, run.shards)
     return update_counts(context, found_rows=run.found_rows)
+
+
+def _stays(table: Table, step: WriteOnShards) -> bool:
+    """Tell whether the shards can be read in turn without locks: no row has copies, or moves and keeps its primary key."""
+    key = table.clustered_key
+    return len(step.shards) == 1 or not step.copies and key is not None and key not in spread_unique_keys(table)
+
+
+def _committed_rowids(run: Run, plan: UpdatePlan, args: Args, shard: int) -> RowBuffer | None:
+    """Lock and return the rowids of a semi-consistent read, or None if the statement needs none."""
+    params = check(run, plan.match, args, plan.table.physical).params
+    if not passes_others(run, plan.table, plan.match, params, (shard,)):
+        return None
+    read = partial(run.transaction.writer(shard).query, plan.match, params, inline=False)
+    return locked_rows(run, plan.table, read, 0, lambda row: (shard,))
 
 
 def _write_matching(run: Run, writer: Statements, plan: UpdatePlan | DeletePlan, args: Args, params: Params) -> Written:
@@ -177,10 +199,12 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
         raise MustMove
     muted, run.context.muted = run.context.muted, True
     try:
-        assignments(plan.select.params, args, run.supply)  # the read builds them again, with their warnings
+        params = assignments(plan.select.params, args, run.supply)  # the read builds them again, with their warnings
     finally:
         run.context.muted = muted
-    rows = _rows_of(run, plan, args)
+    rows = _committed_rows(run, plan, args, params) if run.semi_consistent else None
+    if rows is None:
+        rows = _rows_of(run, plan, args)
     matched = changed = 0
     may_have_moved = _moves_other_rows(run, plan)
     run.transaction.begin_statement()
@@ -188,7 +212,7 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
     try:
         for target in plan.targets:
             seen: set[Stored] = set()
-            turns = None if target.in_turn is None else Turns(run, target.in_turn, args)
+            turns = None if target.in_turn is None else Turns(run, target.in_turn, args, latest=not run.semi_consistent)
             for row in rows:
                 values = row[target.first : target.first + target.width]
                 if values[0] is None or values[0] in seen:
@@ -214,6 +238,17 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
     finally:
         run.transaction.end_statement(keep=kept)
     return Counts(matched if run.found_rows else changed, matched, changed)
+
+
+def _committed_rows(run: Run, plan: RowwiseUpdatePlan, args: Args, params: Params) -> RowBuffer | None:
+    """Do what `_rows_of` does with a semi-consistent read, or return None if the statement needs none."""
+    target = plan.targets[0]
+    if plan.requirements.hashes or not passes_others(run, target.table, plan.select, params, range(run.shards)):
+        return None
+    if plan.ignore:
+        run.context.scratch[IGNORING] = None
+    read = partial(run.read, plan.select, plan.distribution, args, False)
+    return locked_rows(run, target.table, read, target.first, partial(_shards_of_found, run, target.place))
 
 
 def _is_gone(run: Run, target: TargetUpdate | TargetDelete, shard: int, row: Row) -> bool:
@@ -414,9 +449,9 @@ def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Count
     params = statement.params.build(args, run.supply)
     counts = Counts()
 
-    def write(writer: Statements) -> None:
+    def write(shard: int) -> None:
         try:
-            written = _write_matching(run, writer, plan, args, params)
+            written = _write_matching(run, run.transaction.writer(shard), plan, args, params)
         except EngineError as problem:
             raise run.explain(problem, plan.table, None, ()) from None
         if step.copies:

@@ -244,6 +244,19 @@ class _Filter:
             return _INDEXED_RANGE
         return _FILTERED if self.keys or self.others else _WHOLE
 
+    def _is_indexed(self) -> bool:
+        table, listed = self._table, [term for term in self.others if isinstance(term, e.Op) and term.name == "IN"]
+        for index in table.indexes:
+            names = [table.by_name[part.column.lower()].physical for part in index.parts]
+            is_clustered = index is table.clustered_key
+            tested = {
+                *self.keys,
+                *[column.physical for term in (listed if is_clustered else self.others) for column in columns_in(term)],
+            }
+            if tested.issuperset(names if is_clustered else names[:1]):
+                return True
+        return bool(self.unique)
+
     def offer(self, parent: _Filter) -> None:
         """Take the keys from an earlier reference, if that is the best source of keys so far."""
         alias, best = parent.reference.alias, self.parent
@@ -277,4 +290,7 @@ class _Filter:
         table, is_unique = self._table, bool(self.unique)
         clustered = table.clustered_key.parts if is_unique and table.clustered_key is not None else ()
         is_secondary = is_unique and names not in ([ROWID], [table.by_name[part.column.lower()].physical for part in clustered])
-        return Search(table.physical, uses, tuple(names), places, is_unique, confirm, probe, is_secondary=is_secondary)
+        return Search(
+            table.physical, uses, tuple(names), places, is_unique, confirm, probe, is_secondary=is_secondary,
+            is_indexed=self._is_indexed(),
+        )  # fmt: skip

@@ -697,7 +697,10 @@ class RemoteStatements:
     def claim(self, table: str, keys: Sequence[Hashable], *, inline: bool = False) -> None:
         """Do nothing: MariaDB has locked the rows, and the gaps of missing ones, as they were read."""
 
-    def lock_searches(self, searches: object, params: Params, *, inline: bool = False) -> None:
+    def would_wait(self, searches: object, params: Params, *, inline: bool) -> bool:
+        return False
+
+    def lock_searches(self, searches: object, params: Params, *, inline: bool = False, shared: bool = True) -> None:
         """Do nothing: MariaDB locks what the write reads."""
 
     def raise_counter(self, table_id: int, next_value: int) -> None:

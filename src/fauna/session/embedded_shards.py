@@ -203,8 +203,9 @@ class EmbeddedShards:
             transaction.upserts = outer
 
     def change(self, run: Run, plan: ChangePlan, args: Args, step: WriteOnShards) -> Counts:
-        if plan.requirements.calls or isinstance(plan, RowwiseUpdatePlan):
-            self._choose_source_locks(plan)
+        self._choose_source_locks(plan)
+        if self._session.remote is None and self._session.statement.lax_sources:
+            run.semi_consistent = run.transaction.reads_latest and has_lax_sources(plan)
         if isinstance(plan, UpdatePlan):
             return writing.update(run, plan, args, step)
         if isinstance(plan, DeletePlan):

@@ -71,6 +71,7 @@ class Search:
     confirm    a test of one row against the other conditions: it returns a row if the tested one may match
     uses       the columns that the statement reads there; for a VIRTUAL one, those that it is computed from
     skips      the statement passes over rows that others have locked
+    is_indexed  InnoDB would look the rows up by whole unique keys or in a secondary index, instead of scanning them
     virtual_key  for the lookup of a unique key with a VIRTUAL column: its index, and the parameters with its values
     """
 
@@ -84,6 +85,7 @@ class Search:
     bound: Bound | None = None
     skips: bool = False
     is_secondary: bool = False
+    is_indexed: bool = False
     virtual_key: tuple[str, tuple[int, ...]] | None = None
 
 

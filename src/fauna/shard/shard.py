@@ -295,7 +295,11 @@ class Statements(Protocol):
         """Raise error 1213 if the snapshot has a row with a key that is free now, unless the engine can hide that row."""
         ...
 
-    def lock_searches(self, searches: Sequence[Search], params: Params, *, inline: bool = False) -> None:
+    def would_wait(self, searches: Sequence[Search], params: Params, *, inline: bool) -> bool:
+        """Return whether uncommitted changes of others may match one of these searches."""
+        ...
+
+    def lock_searches(self, searches: Sequence[Search], params: Params, *, inline: bool = False, shared: bool = True) -> None:
         """Lock what a following `write` reads besides its target."""
         ...
 

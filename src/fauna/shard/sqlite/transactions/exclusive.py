@@ -376,7 +376,10 @@ class FileStatements:
     def has_written_to(self, tables: Collection[str]) -> bool:
         return self._file.has_written
 
-    def lock_searches(self, searches: object, params: Params, *, inline: bool = False) -> None:
+    def would_wait(self, searches: object, params: Params, *, inline: bool) -> bool:
+        return False
+
+    def lock_searches(self, searches: object, params: Params, *, inline: bool = False, shared: bool = True) -> None:
         pass
 
     def claim(self, table: str, keys: Sequence[Hashable], *, inline: bool = False) -> None:

@@ -188,8 +188,20 @@ class Statements:
             return rows if len(rows) <= _PROBED_KEYS_MAX else None
         return None
 
-    def lock_searches(self, searches: Sequence[Search], params: Params, *, inline: bool = False) -> None:
-        self._locked(inline, partial(self._lock_searches, searches, params, shared=True))
+    def would_wait(self, searches: Sequence[Search], params: Params, *, inline: bool) -> bool:
+        transaction = self.branch
+        named = [(self._shard.tables.get(search.table), search) for search in searches]
+        used = [(table, search) for table, search in named if table and len(table.users) > (transaction in table.users)]
+
+        def test() -> bool:
+            with self._mutex:
+                ranges = [(table, table.range_of(search, params)) for table, search in used]
+                return any(table.blocks_search(transaction, wanted, None, shared=True) for table, wanted in ranges)
+
+        return bool(used) and self._locked(inline, test)
+
+    def lock_searches(self, searches: Sequence[Search], params: Params, *, inline: bool = False, shared: bool = True) -> None:
+        self._locked(inline, partial(self._lock_searches, searches, params, shared=shared))
 
     def _under_mutex(self, inline: bool, name: str, lock: Callable[[Table], object]) -> None:
         def work() -> None:

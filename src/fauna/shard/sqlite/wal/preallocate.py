@@ -1,8 +1,8 @@
 """Preallocation of the write-ahead log file.
 
 A commit is acknowledged before its shard's file has it, so the room to apply it is taken first: a disk that fills up meanwhile
-must not keep the file from its readers. Syncing an overwritten page also costs two thirds as much as syncing an appended one, which
-updates file system metadata. SQLite stops reading at the first invalid page.
+must not keep the file from its readers. Syncing an overwritten page also costs two thirds as much as syncing an appended one,
+which updates file system metadata. SQLite stops reading at the first invalid page.
 """
 
 from __future__ import annotations
