@@ -184,8 +184,8 @@ class Settings:
         low=1, high=DAY_S, variable="innodb_lock_wait_timeout",
     )  # fmt: skip
     innodb_snapshot_isolation: bool = _setting(
-        True, "on/off", "prevent lost updates at REPEATABLE READ: writing or locking a row that has changed since the "
-        "transaction's snapshot is error 1213; off: use the row's latest version, as MySQL does",
+        True, "on/off", "prevent lost updates at REPEATABLE READ: writing a row is error 1213 if the transaction has read "
+        "it without a lock and another has since changed a column that it read; off: allow the write, as MySQL does",
         variable="innodb_snapshot_isolation",
     )  # fmt: skip
     max_statement_time: float = _setting(

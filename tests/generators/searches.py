@@ -176,8 +176,9 @@ class Statements:
 
         extremes = {name: value if name == key else "NULL" for name, value in columns.items()} | {"id": "COUNT(*)"}
         ids = f"ORDER BY {columns[self.name()]} {self.random.choice(('', 'DESC'))}, {', '.join(f'{each}.id' for each in own)}"
+        listed = [", ".join(f"{self.value(name)} AS {name}" for name in NAMES) for _ in range(self.random.randint(1, 3))]
         return self.random.choice((
-            select(columns), select(columns), select(columns | {"n": f"COALESCE({columns['n']}, 1)"}),
+            f"SELECT {' UNION ALL SELECT '.join(listed)}", select(columns), select(columns), select(columns | {"n": f"COALESCE({columns['n']}, 1)"}),
             f"{select(columns)} {ids}, {', '.join(map(str, range(1, len(NAMES))))} LIMIT 2",
             select(columns | {"nk": f"COUNT(*) OVER (PARTITION BY {columns['n']})"}),
             f"{select(extremes)} GROUP BY {columns[key]}{self.random.choice(('', '', ' WITH ROLLUP'))}",
@@ -201,11 +202,16 @@ class Statements:
         keys = [f"{self.name()} {self.random.choice(('', 'DESC'))}" for _ in range(self.random.randint(0, 2))]
         order = f"ORDER BY {', '.join([*keys, 'id', 'nk'])}"
         limit = f"LIMIT {self.random.randint(0, 3)}"
+        source, own = self.source(self.random.choice((1, 1, 2)), 2)
+        joins = f"{self.random.choice(('', '', 'LEFT', 'RIGHT'))} JOIN ({source}) ON {self.equality(['t'], own)}"
+        sorted_by = ", ".join([f"t.{key}" for key in (*keys, "id", "nk")])
         return self.random.choice((
             f"SELECT t.{self.name()} FROM {table} t {where} {order} {limit}",
             f"SELECT t.{self.name()} FROM {table} t {where} {order} {limit} OFFSET 1 FOR UPDATE",
             f"SELECT {self.random.choice(('MIN', 'MAX'))}(t.{self.name()}) FROM {table} t {where}",
+            f"SELECT COALESCE({self.random.choice(('MIN', 'MAX'))}(t.{self.random.choice(('n', 'nk', 'nd'))}), 0) + 1 FROM {table} t {where}",
             f"UPDATE {table} t SET n = nk {where} {order} {limit}",
+            *[f"SELECT t.id, t.nk FROM {table} t {joins} {where} ORDER BY {sorted_by} {limit}"] * 3,
         ))  # fmt: skip
 
     def statement(self) -> str:
@@ -315,7 +321,12 @@ class Oracle:
         return True
 
     def is_covered(self, made: ShardStatement, params: Sequence[Any], table: str, old: Row | None, new: Row | None) -> bool:
-        for search in made.searches():
+        usual = made.searches()
+        orders = [each.searches for each in usual[0].orders()] if usual[0].orders is not None else [usual]
+        return all(self._covers((*each, *usual[len(each) :]), params, table, old, new) for each in orders)
+
+    def _covers(self, searches: Sequence[Search], params: Sequence[Any], table: str, old: Row | None, new: Row | None) -> bool:
+        for search in searches:
             if search.table == table and (old is None or new is None or any(old[name] != new[name] for name in search.uses)):
                 if any(self.matches(search, params, row) for row in (old, new) if row is not None):
                     return True

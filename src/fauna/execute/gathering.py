@@ -144,7 +144,7 @@ class Gathering:
         if found is None:
             found = self._run.supply(f"{SIZE}{table.id}")
             if self._run.locking and found.rows < _LOCKED_TABLE_ROWS_MIN:
-                found = TableEstimate(_LOCKED_TABLE_ROWS_MIN, {})
+                found = TableEstimate(_LOCKED_TABLE_ROWS_MIN + found.rows, {})  # the smallest still comes first
             self._estimates[table.id] = found
         return found
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Protocol
 
-from fauna.ir.expressions import BoundSelect, ColumnRef, ParamSource, TableSource, Typed
+from fauna.ir.expressions import BoundQuery, ColumnRef, ParamSource, TableSource, Typed
 from fauna.ir.row_statements import RowStatement
 from fauna.ir.statements import Statement
 
@@ -38,7 +38,7 @@ class Dialect(Protocol):
         """Return SQL over a table's own columns, for its definition; None if the expression has parameters."""
         ...
 
-    def side_query(self, query: BoundSelect, places: Mapping[Typed, int], *, distinct: bool) -> tuple[str, Sequence[int]]:
+    def side_query(self, query: BoundQuery, places: Mapping[Typed, int], *, distinct: bool) -> tuple[str, Sequence[int]]:
         """Return the SQL of a query whose parameters another statement has at `places`, and which of that one's it takes."""
         ...
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cache, partial
 from typing import Final
 
 from fauna.catalog.schema import Column, Table
@@ -18,15 +19,16 @@ from fauna.ir import statements as s
 from fauna.ir.dialect import Dialect, Emitted
 from fauna.ir.expressions import DIRECT_MAX, BoundSelect, ColumnRef, OutputColumn, TableSource, Typed
 from fauna.plan.row_conditions import Term, as_equality, columns_in, compared, is_not
-from fauna.plan.search_bounds import bound_of
+from fauna.plan.search_bounds import End, bound_of, end_of
 from fauna.plan.side_queries import SideQueries
 from fauna.plan.table_references import Analysis, NotUnderstood, Reference
-from fauna.shard.searches import Probe, Search
+from fauna.shard.searches import PROBED_KEYS_MAX, Order, Probe, Search, SideQuery
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE
 
 # How few rows a search is expected to match, from the fewest on.
 _UNIQUE, _INDEXED_KEY, _INDEXED_RANGE, _FILTERED, _WHOLE = range(5)
 _PROBES_DEPTH_MAX: Final = 8  # a probe's query contains those of the probes before it
+_ORDERS_MAX: Final = 4
 
 
 class LazySearches:
@@ -123,16 +125,10 @@ def _computed_from(table: Table, column: Column) -> Sequence[Column]:
 
 
 def _searches(analysis: Analysis, side: SideQueries) -> list[Search]:
-    found = []
-    for each in _in_order([_Filter(reference, side) for reference in analysis.references]):
-        source = each.reference.source
-        names = analysis.named[source.alias] | analysis.named[""]
-        search = each.search(_stored(source.table, names))
-        if source.alias in analysis.skipping:
-            search = replace(search, skips=True)
-        elif not search.is_unique:
-            search = replace(search, bound=bound_of(each.reference, sorted(names), side))
-        found.append(search)
+    filters = _in_order(analysis, side)
+    found = _of_filters(analysis, filters)
+    if filters and not filters[0].unique and not analysis.skipping and any(each.parent is not None for each in filters):
+        found[0] = replace(found[0], orders=cache(partial(_orders, analysis, side, filters[0], tuple(found))))
     tables = {each.source.table.id: each.source.table for each in analysis.references}
     for table in tables.values():  # a row's relevance depends on the words of all rows
         for index in table.indexes:
@@ -142,16 +138,39 @@ def _searches(analysis: Analysis, side: SideQueries) -> list[Search]:
     return found
 
 
-def _in_order(pending: list[_Filter]) -> list[_Filter]:
-    """Put the narrowest first, and let each of the others take its keys from the narrowest one before it."""
-    placed: list[_Filter] = []
+def _of_filters(analysis: Analysis, filters: Sequence[_Filter]) -> list[Search]:
+    found = []
+    for each in filters:
+        source = each.reference.source
+        search = each.search(_stored(source.table, analysis.named[source.alias] | analysis.named[""]))
+        found.append(replace(search, skips=True) if source.alias in analysis.skipping else search)
+    return found
+
+
+def _in_order(analysis: Analysis, side: SideQueries, first: Reference | None = None) -> list[_Filter]:
+    """Put `first` or the narrowest first, and let each of the others take its keys from the narrowest one before it."""
+    pending, placed = [], list[_Filter]()
+    for reference in analysis.references:
+        alias = reference.source.alias
+        names = sorted(analysis.named[alias] | analysis.named[""])
+        pending.append(_Filter(reference, side, None if alias in analysis.skipping else end_of(reference, names)))
     while pending:
-        first = min(pending, key=lambda each: each.rank)
-        pending.remove(first)
-        placed.append(first)
+        best = min(pending, key=lambda each: (each.reference is not first, each.rank))
+        pending.remove(best)
+        placed.append(best)
         for each in pending:
-            each.offer(first)
+            each.offer(best, is_forced=first is not None)
     return placed
+
+
+def _orders(analysis: Analysis, side: SideQueries, usual: _Filter, searches: tuple[Search, ...]) -> tuple[Order, ...]:
+    """Return the usual order of the searches, and those in which its first takes keys from another."""
+    orders = [Order(usual.size(), searches, usual.rank <= _INDEXED_RANGE)]
+    for first in [each for each in analysis.references if each is not usual.reference][:_ORDERS_MAX]:
+        filters = _in_order(analysis, side, first)
+        if any(each.reference is usual.reference and each.parent is not None for each in filters):
+            orders.append(Order(filters[0].size(), tuple(_of_filters(analysis, filters)), False))
+    return tuple(orders)
 
 
 @dataclass(slots=True)
@@ -188,7 +207,7 @@ class _Filter:
     joined  the columns that have no known value, each with the columns of other references that it equals
     """
 
-    def __init__(self, reference: Reference, side: SideQueries) -> None:
+    def __init__(self, reference: Reference, side: SideQueries, end: End | None = None) -> None:
         self.reference, self._side, self._table = reference, side, reference.source.table
         alias, terms = reference.alias, reference.known
         terms = [as_equality(term) if term.aliases == {alias} else term for term in terms]
@@ -202,6 +221,7 @@ class _Filter:
         is_value = [term.equal is not None and not isinstance(term.equal[1], ColumnRef) for term in terms]
         self.others += [term.node for term, added in zip(terms, is_value, strict=True) if term.aliases == {alias} and not added]
         self.unique = self._unique_key()
+        self._end = None if self.unique else end
         self.rank = self._own_rank()
         self.parent: _Filter | None = None
         self._pairs: list[tuple[ColumnRef, ColumnRef]] = []
@@ -238,7 +258,7 @@ class _Filter:
             return _UNIQUE
         table = self._table
         leading = {ROWID, *[table.by_name[index.parts[0].column.lower()].physical for index in table.indexes]}
-        if not leading.isdisjoint(self.keys):
+        if not leading.isdisjoint(self.keys) or self._end is not None and self._end.is_sorted:
             return _INDEXED_KEY
         if any(column.physical in leading for term in self.others for column in columns_in(term)):
             return _INDEXED_RANGE
@@ -257,27 +277,41 @@ class _Filter:
                 return True
         return bool(self.unique)
 
-    def offer(self, parent: _Filter) -> None:
-        """Take the keys from an earlier reference, if that is the best source of keys so far."""
+    def offer(self, parent: _Filter, *, is_forced: bool) -> None:
+        """Take the keys from an earlier reference, if that is the best source so far.  is_forced: the first has few rows."""
         alias, best = parent.reference.alias, self.parent
         pairs = [(own, equal[0]) for own, others in self.joined if (equal := [each for each in others if each.source == alias])]
         if not pairs or self.unique or parent._depth >= _PROBES_DEPTH_MAX:
             return
         if best is None or (parent.rank, -len(pairs)) < (best.rank, -len(self._pairs)):
             self.parent, self._pairs, self._depth = parent, pairs, parent._depth + 1
-            self.rank = min(self.rank, max(parent.rank, _INDEXED_KEY))
+            self.rank = min(self.rank, _INDEXED_KEY if is_forced else max(parent.rank, _INDEXED_KEY))
 
-    def _probed_keys(self) -> BoundSelect:
+    def _probed_keys(self) -> e.BoundQuery:
         """Return the query for the values that the parent's rows have in the joined columns."""
-        parent = self.parent
-        assert parent is not None
-        terms = [*[compared(column, "=", value) for column, value in parent.keys.values()], *parent.others]
-        terms += [is_not(column, "NULL") for _, column in self._pairs]
-        if parent.parent is not None:
-            among = o.InSubquery(o.Among(("",) * len(parent._pairs)))
-            terms.append(e.QueryOp(BOOL_TYPE, True, "IN", tuple([own for own, _ in parent._pairs]), among, parent._probed_keys()))
-        outputs = tuple([OutputColumn("", f"k{place}", column) for place, (_, column) in enumerate(self._pairs)])
-        return BoundSelect(outputs, replace(parent.reference.source, alias=parent.reference.alias), e.all_of(terms))
+        assert self.parent is not None
+        return self.parent._values([column for _, column in self._pairs])
+
+    def _values(self, values: Sequence[Typed]) -> e.BoundQuery:
+        """Return the query for these values of the matching rows, without NULLs."""
+        terms = [*[compared(column, "=", value) for column, value in self.keys.values()], *self.others]
+        terms += [is_not(value, "NULL") for value in values]
+        if self.parent is not None:
+            among = o.InSubquery(o.Among(("",) * len(self._pairs)))
+            terms.append(e.QueryOp(BOOL_TYPE, True, "IN", tuple([own for own, _ in self._pairs]), among, self._probed_keys()))
+        outputs = tuple([OutputColumn("", f"k{place}", value) for place, value in enumerate(values)])
+        source = replace(self.reference.source, alias=self.reference.alias)
+        if self._end is None or not self._end.is_sorted or self.parent is not None:
+            return BoundSelect(outputs, source, e.all_of(terms))
+        within, otherwise = self._end.parts()
+        first = BoundSelect(outputs, source, e.all_of([*terms, within]))
+        return e.BoundSetOperation("UNION ALL", first, BoundSelect(outputs, source, e.all_of(terms), limit=otherwise), outputs)
+
+    def size(self) -> SideQuery:
+        """Return the query that counts the matching rows, until they are too many for a probe."""
+        rows = replace(self._values([e.Const(BIGINT_TYPE, False, 1)]), limit=e.Const(BIGINT_TYPE, False, PROBED_KEYS_MAX + 1))
+        count = OutputColumn("", "n", e.AggregateOp(BIGINT_TYPE, False, "COUNT", (), o.Count()))
+        return self._side.rows(BoundSelect((count,), e.DerivedSource(rows, "found"), aggregate=True))
 
     def search(self, uses: frozenset[str]) -> Search:
         names = self.unique or sorted(self.keys)
@@ -290,7 +324,8 @@ class _Filter:
         table, is_unique = self._table, bool(self.unique)
         clustered = table.clustered_key.parts if is_unique and table.clustered_key is not None else ()
         is_secondary = is_unique and names not in ([ROWID], [table.by_name[part.column.lower()].physical for part in clustered])
+        bound = None if self._end is None else bound_of(self.reference.alias, self._end, self._side)
         return Search(
-            table.physical, uses, tuple(names), places, is_unique, confirm, probe, is_secondary=is_secondary,
+            table.physical, uses, tuple(names), places, is_unique, confirm, probe, bound, is_secondary=is_secondary,
             is_indexed=self._is_indexed(),
         )  # fmt: skip

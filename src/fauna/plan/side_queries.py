@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.ir.dialect import Dialect
-from fauna.ir.expressions import BoundSelect, ColumnRef, ParamSource, Typed
+from fauna.ir.expressions import BoundQuery, BoundSelect, ColumnRef, ParamSource, Typed
 from fauna.plan.row_conditions import columns_in
 from fauna.shard.searches import SideQuery
 
@@ -21,7 +21,7 @@ class SideQueries:
     def rows(self, query: BoundSelect) -> SideQuery:
         return _picking(*self._dialect.side_query(query, self.places, distinct=False))
 
-    def distinct_rows(self, query: BoundSelect) -> SideQuery:
+    def distinct_rows(self, query: BoundQuery) -> SideQuery:
         return _picking(*self._dialect.side_query(query, self.places, distinct=True))
 
     def row_test(self, alias: str, condition: Typed, extra: Sequence[ColumnRef] = ()) -> SideQuery:

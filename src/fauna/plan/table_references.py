@@ -17,7 +17,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, Protocol
 
-from fauna.catalog.sqlite.columns import ROWID
+from fauna.catalog.sqlite.columns import ROWID, storage_class
 from fauna.ir import expressions as e
 from fauna.ir import operations as o
 from fauna.ir.expressions import BoundQuery, BoundSelect, ColumnRef, Op, QueryOp, TableSource, Typed
@@ -38,7 +38,8 @@ class Reference:
     """One reference to a table.
 
     alias   its name in the terms
-    select  the query whose only source it is, if any
+    select  the query that has one of its rows in each row of FROM, if that has only tables
+    peers   the references in that FROM, by the statement's aliases
     is_apart  that query is planned by itself, as it is if it is the whole statement
     """
 
@@ -46,6 +47,7 @@ class Reference:
     alias: str
     known: Known = ()
     select: BoundSelect | None = None
+    peers: dict[str, Reference] = field(default_factory=dict)
     is_apart: bool = False
 
     @property
@@ -65,6 +67,9 @@ class Reference:
 
     def own_column(self, node: ColumnRef) -> ColumnRef | None:
         return self.column(node) if node.source == self.source.alias else None
+
+    def peer_column(self, node: ColumnRef) -> ColumnRef | None:
+        return self.peers[node.source].column(node) if node.source in self.peers else None
 
     def facts(self, known: Known) -> Known:
         return ()
@@ -110,6 +115,7 @@ class Analysis:
     named    by the statement's own aliases, the physical columns that it names; "" holds the unqualified ones
     skipping the statement's aliases that have the test of SKIP LOCKED
     ranked   the full-text indexes whose statistics it reads
+    derived  the query of each derived table, and the names of its columns
     """
 
     def __init__(self, query: BoundQuery, *, is_pure: bool) -> None:
@@ -118,6 +124,7 @@ class Analysis:
         self.named: Final[defaultdict[str, set[str]]] = defaultdict(set)
         self.skipping: Final[set[str]] = set()
         self.ranked: Final[set[str]] = set()
+        self.derived: Final[dict[_Rows, tuple[BoundQuery, Sequence[str]]]] = {}
         self._sources_count = 0
         self.query(query, _Scope(), is_apart=True).visit(())
 
@@ -146,14 +153,16 @@ class Analysis:
                 return self.references[-1]
             case e.DerivedSource(query=query, unpacked=0):
                 outer = _Scope(scope.sources.parents, scope.ctes)
-                return self._derived(self.query(query, outer, is_apart=source.materialized), [o.alias for o in query.outputs])
+                return self._derived(query, outer, [o.alias for o in query.outputs], is_apart=source.materialized)
             case e.DerivedSource(query=query):
                 return _Opaque(self, scope, (query,))
             case e.CteSource(cte=name) if (defined := scope.ctes.get(name)) is not None:
-                return self._derived(self.query(defined[0].query, defined[1]), defined[0].columns)
+                return self._derived(defined[0].query, defined[1], defined[0].columns)
         return _Opaque(self, scope, ())
 
-    def _derived(self, rows: _Select | _Opaque, names: Sequence[str]) -> _Rows:
+    def _derived(self, query: BoundQuery, scope: _Scope, names: Sequence[str], *, is_apart: bool = False) -> _Rows:
+        rows = self.query(query, scope, is_apart=is_apart)
+        self.derived[rows] = query, names
         if isinstance(rows, _Select):
             rows.columns.update(zip(names, rows.outputs, strict=False))
         return rows
@@ -195,6 +204,30 @@ def _without(known: Known, aliases: frozenset[str]) -> Known:
     return [term for term in known if term.aliases.isdisjoint(aliases)]
 
 
+def _constants(query: BoundQuery, place: int) -> list[Typed]:
+    """Return the values that a query without tables can have in one column; none for any other query."""
+    values, pending = list[Typed](), [query]
+    while pending:
+        match pending.pop():
+            case e.BoundSetOperation(left=left, right=right):
+                pending += left, right
+            case e.BoundValues(rows=rows):
+                values += [row[place] for row in rows]
+            case BoundSelect(source=None, outputs=outputs, rollup=False):
+                values.append(outputs[place].expr)
+            case _:
+                return []
+    return [] if any(any(columns_in(value)) for value in values) else values
+
+
+def _tables(source: e.Source | None, *, optional_too: bool) -> list[e.Source | None]:
+    """Return the sources in FROM; unless `optional_too`, only those that no outer join extends with NULLs."""
+    if not isinstance(source, e.JoinSource):
+        return [source]
+    sides = [side for side, kind in ((source.left, "RIGHT"), (source.right, "LEFT")) if optional_too or source.kind != kind]
+    return [each for side in sides for each in _tables(side, optional_too=optional_too)]
+
+
 class _Opaque:
     """Rows that cannot be traced to rows of tables.  They are computed from `queries` and `values`."""
 
@@ -227,11 +260,24 @@ class _Condition:
         for node in implied_by(condition):
             if not self._joins(node):
                 self._expressions.append(node)
-                self._add(node, scope.resolve)
+                self._add(self._listed(node) or node, scope.resolve)
 
     def _add(self, node: Typed, resolve: Resolve) -> None:
         if (term := term_of(node, resolve)) is not None:
             self.terms.append(term)
+
+    def _listed(self, node: Typed) -> Typed | None:
+        """Return an equality with a column of a derived table that has only constants as IN with a list of them."""
+        match node:
+            case Op(operation=o.Comparison("=", collation), args=(ColumnRef() as left, ColumnRef() as right)):
+                for column, other in (left, right), (right, left):
+                    rows = self._scope.sources.get(other.source)
+                    query, names = self._analysis.derived.get(rows, (None, ())) if rows is not None else (None, ())
+                    if query is not None and other.physical in names:
+                        values = _constants(query, names.index(other.physical))
+                        if values and all(storage_class(each.type) == storage_class(other.type) for each in values):
+                            return Op(BOOL_TYPE, True, "IN", (column, *values), o.Among((collation,)))
+        return None
 
     def _joins(self, node: Typed) -> bool:
         operands: Sequence[Typed]
@@ -298,6 +344,14 @@ class _Join:
         self._on.visit(matched)
 
 
+def _extreme_column(select: BoundSelect) -> Typed | None:
+    """Return the column whose MIN or MAX is the query's only value. That is NULL, or the value of one of its rows."""
+    match select:
+        case BoundSelect(outputs=(e.OutputColumn(expr=e.AggregateOp(operation=o.Extreme(), args=(column,))),), group_by=()):
+            return column
+    return None
+
+
 class _Select:
     """A SELECT.  outputs: for each output, the column of a reference that it is, if any; columns: the same by name."""
 
@@ -305,14 +359,24 @@ class _Select:
         count = len(analysis.references)
         self._analysis, self._select, self._scope = analysis, select, scope
         self._rows = _Opaque(analysis, scope, ()) if select.source is None else analysis.source(select.source, scope)
-        if isinstance(self._rows, Reference):
-            self._rows.select, self._rows.is_apart = select, is_apart
+        if select.limit is not None or select.aggregate:
+            self._note_tables(is_apart)
         self._where = _Condition(analysis, select.where, scope)
         self.aliases: Final = analysis.aliases_since(count)
-        self.outputs: Final = [self._plain(output.expr) for output in select.outputs]
+        self.outputs: Final = [self._plain(_extreme_column(select) or output.expr) for output in select.outputs]
         self.columns: Final[dict[str, ColumnRef | None]] = {}
         self._is_grouped = select.aggregate or bool(select.group_by) or select.having is not None
         self._has_totals = self._is_grouped and (select.rollup or not select.group_by)
+
+    def _note_tables(self, is_apart: bool) -> None:
+        select = self._select
+        tables = _tables(select.source, optional_too=True)
+        found = [self._scope.sources[each.alias] for each in tables if isinstance(each, TableSource)]
+        peers = {each.source.alias: each for each in found if isinstance(each, Reference)}
+        for each in _tables(select.source, optional_too=False) if len(peers) == len(tables) else ():
+            assert isinstance(each, TableSource)
+            reference = peers[each.alias]
+            reference.select, reference.peers, reference.is_apart = select, peers, is_apart and len(peers) == 1
 
     def _plain(self, node: Typed | None) -> ColumnRef | None:
         """Return the column of one of the query's own references that an expression is."""

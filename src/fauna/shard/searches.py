@@ -12,9 +12,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
 from fauna.sqltypes import Stored
+
+PROBED_KEYS_MAX: Final = 1_000
+"""A probe with more keys does not narrow its search."""
 
 Params = Sequence[Any]
 """Stored values, and objects that only the engine's registered functions understand."""
@@ -39,7 +42,7 @@ class SideQuery:
 class Probe:
     """The keys that a join or a subquery looks up: each row of `query` has one value for each of `columns`.
 
-    The query reads only rows that earlier searches of the statement cover, with their probes and without their bounds."""
+    The query reads only rows that earlier searches of the statement cover."""
 
     columns: tuple[str, ...]
     query: SideQuery
@@ -59,6 +62,19 @@ class Bound:
 
 
 @dataclass(frozen=True, slots=True)
+class Order:
+    """One order of the searches of a join. The best one begins with the fewest rows, whose keys narrow the other searches.
+
+    size        counts the rows of the first, up to one more than `PROBED_KEYS_MAX`
+    is_indexed  an index finds those rows, so that no other order is better unless they are too many
+    """
+
+    size: SideQuery
+    searches: tuple[Search, ...]
+    is_indexed: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Search:
     """The rows that one reference to a table can read. A row matches if it passes all of the parts that are given.
 
@@ -73,6 +89,7 @@ class Search:
     skips      the statement passes over rows that others have locked
     is_indexed  InnoDB would look the rows up by whole unique keys or in a secondary index, instead of scanning them
     virtual_key  for the lookup of a unique key with a VIRTUAL column: its index, and the parameters with its values
+    orders     in a statement's first search: returns alternatives for that and as many of the following ones as they have
     """
 
     table: str
@@ -87,6 +104,7 @@ class Search:
     is_secondary: bool = False
     is_indexed: bool = False
     virtual_key: tuple[str, tuple[int, ...]] | None = None
+    orders: Callable[[], Sequence[Order]] | None = None
 
 
 def key_prefix(value: Stored, length: int) -> Stored:

@@ -202,3 +202,53 @@ def test_those_who_lock_in_order_do_not_deadlock(sharded_story):
     with pytest.raises(MustWait):  # it has row 5 now
         sharded_story.session("bob").execute(search, inline=False)
     sharded_story.tell(f"ann: {search} => [(1,), (5,)]\nann: COMMIT\nbob: {search} => [(1,), (5,)]")
+
+
+@pytest.fixture(scope="module")
+def stocked(story):
+    story.tell("""
+        ann: ROLLBACK
+        CREATE TABLE stock (id INT PRIMARY KEY, g INT, n INT, KEY (g)) SELECT seq AS id, seq % 4 AS g FROM seq_1_to_200
+        CREATE TABLE staged (id INT PRIMARY KEY) SELECT seq AS id FROM seq_199_to_200
+        ann: CREATE TEMPORARY TABLE own (id INT PRIMARY KEY) SELECT seq AS id FROM seq_199_to_200
+    """)
+    return story
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "UPDATE stock JOIN staged USING (id) SET n = 1",
+        "UPDATE stock JOIN (SELECT id, COUNT(*) AS k FROM staged GROUP BY id) x USING (id) SET n = k",
+        "UPDATE stock JOIN (SELECT id FROM stock ORDER BY id DESC LIMIT 2) x USING (id) SET n = 1",
+        "DELETE stock FROM stock JOIN own USING (id)",
+        "DELETE FROM stock WHERE id IN (SELECT id FROM own)",
+        "SELECT n FROM stock JOIN staged USING (id) FOR UPDATE",
+        "SELECT MAX(id) FROM stock FOR UPDATE",
+        "SELECT COALESCE(MAX(id), 0) + 1 FROM stock WHERE g = 0 FOR UPDATE",
+    ],
+)
+def test_a_statement_locks_only_the_keys_that_it_looks_up(stocked, statement):
+    stocked.tell(f"""
+        ann: ROLLBACK
+        bob: BEGIN
+        bob: UPDATE stock SET n = 5 WHERE id = 40
+        ann: SET innodb_lock_wait_timeout = 0
+        ann: BEGIN
+        ann: {statement}
+        bob: UPDATE stock SET n = 5 WHERE id = 44
+        bob: SELECT n FROM stock WHERE id = 200 FOR UPDATE => 1205
+        bob: ROLLBACK
+    """)
+
+
+def test_a_queue_with_a_join_starts_at_its_jobs(sharded_story):
+    sharded_story.tell("""
+        CREATE TABLE owner (id INT PRIMARY KEY, name TEXT) SINGLE
+        CREATE TABLE job (id INT PRIMARY KEY, owner INT, state INT, KEY (state), KEY (owner)) SINGLE
+        INSERT INTO owner SELECT seq, '' FROM seq_1_to_500
+        INSERT INTO job SELECT seq, seq % 500 + 1, 0 FROM seq_1_to_2000
+        ANALYZE TABLE owner, job
+    """)
+    claim = "SELECT * FROM job JOIN owner o ON o.id = job.owner WHERE state = 0 ORDER BY job.id LIMIT 1 FOR UPDATE SKIP LOCKED"
+    assert not any("filesort" in str(row[-1]) for row in sharded_story.rows("root", f"EXPLAIN {claim}"))

@@ -25,7 +25,7 @@ from fauna.ir.expressions import (
     has_window,
     is_flag,
 )
-from fauna.ir.operations import Among, Between, Comparison, Extreme, InSubquery, Native, OneValue
+from fauna.ir.operations import Among, Between, Comparison, Extreme, Free, InSubquery, Native, OneValue
 from fauna.nodes import replace
 from fauna.sqltypes import BOOL_TYPE, CHARS
 
@@ -90,6 +90,52 @@ def _with_selectivities(where: Typed, terms: list[Typed]) -> Typed:
 def is_in_index(column: ColumnRef) -> bool:
     indexes = column.table.indexes if column.table is not None else ()
     return any(part.column.lower() == column.name.lower() for index in indexes for part in index.parts)
+
+
+# ── the first rows of a join ─────────────────────────────────────────────────────────────────────────────────────
+
+
+def keeps_join_order(select: BoundSelect) -> bool:
+    """Tell whether a query takes the first rows of its first table, and only looks up their parents in the other tables.
+
+    SQLite does not count on stopping at the LIMIT. With statistics it would start at the smallest table, and sort all rows."""
+    if select.limit is None or not select.order_by or select.aggregate or select.group_by or select.distinct:
+        return False
+    source, joins = select.source, list[JoinSource]()
+    while isinstance(source, JoinSource):
+        joins.append(source)
+        source = source.left
+    keys = [select.outputs[key.position - 1].expr if key.position else key.expr for key in select.order_by]
+    if not isinstance(source, TableSource) or not all(isinstance(key, ColumnRef) and key.source == source.alias for key in keys):
+        return False
+    terms = conjuncts(select.where)
+    filters = [term for term in terms if not (isinstance(term, Op) and isinstance(term.operation, Free))]
+    is_queue = len(filters) < len(terms)
+    for column in [column for term in filters for column in _columns(term) if column.source != source.alias]:
+        if not is_queue or is_in_index(column):  # it may select few parents
+            return False
+    return all(join.kind == "LEFT" or _finds_parent(join, is_queue=is_queue) for join in joins)
+
+
+def _columns(node: Typed) -> Iterator[ColumnRef]:
+    if isinstance(node, ColumnRef):
+        yield node
+    for arg in node.args if isinstance(node, (Op, QueryOp)) else ():
+        yield from _columns(arg)
+
+
+def _finds_parent(join: JoinSource, *, is_queue: bool) -> bool:
+    """Tell whether an inner join looks up a unique column, by a foreign key unless the rows are those of a job queue."""
+    right, on = join.right, join.on
+    if join.kind != "INNER" or not isinstance(right, TableSource) or not isinstance(on, Op) or on.name != "=":
+        return False
+    for own, other in on.args, on.args[::-1]:
+        if isinstance(own, ColumnRef) and isinstance(other, ColumnRef) and own.source == right.alias != other.source:
+            unique = [index.parts[0].column.lower() for index in right.table.indexes if index.unique and len(index.parts) == 1]
+            keys = other.table.foreign_keys if other.table is not None else ()
+            refers = any(key.ref_table == right.table.name and key.columns[0].lower() == other.name.lower() for key in keys)
+            return own.name.lower() in unique and (is_queue or refers)
+    return False
 
 
 # ── several of MIN and MAX ───────────────────────────────────────────────────────────────────────────────────────

@@ -75,7 +75,7 @@ from fauna.shard.sqlite.compile.conditions import logic, planned_once, with_colu
 from fauna.shard.sqlite.compile.distinct import counts_texts, prefilter_duplicates
 from fauna.shard.sqlite.compile.effects import has_no_effect
 from fauna.shard.sqlite.compile.exists_as_in import exists_as_in, hides_indexes
-from fauna.shard.sqlite.compile.index_rewrites import for_indexes
+from fauna.shard.sqlite.compile.index_rewrites import for_indexes, keeps_join_order
 from fauna.shard.sqlite.compile.initializers import has_initializer, initializers_first
 from fauna.shard.sqlite.compile.merged_copies import MergedCopies
 from fauna.shard.sqlite.compile.past_rows import past_rows
@@ -442,7 +442,7 @@ class Emitter:
         is_apart = source.materialized or not self._copies.may_merge(source.alias, text)
         return f"WITH m AS MATERIALIZED ({text}) SELECT * FROM m" if is_apart else text
 
-    def _join(self, join: JoinSource) -> str:
+    def _join(self, join: JoinSource, *, in_order: bool = False) -> str:
         right = self.source(join.right)
         if isinstance(join.right, JoinSource) and join.kind == "INNER" and has_lateral(join.right):
             if is_associative(join.right):  # parentheses would hide the left side from the lateral source
@@ -450,8 +450,8 @@ class Emitter:
                 return f"{self.source(join.left)} JOIN {right}{on}"
         if isinstance(join.right, JoinSource):
             right = f"({right})"
-        left = self.source(join.left)
-        word = {"INNER": "JOIN", "LEFT": "LEFT JOIN", "RIGHT": "RIGHT JOIN"}[join.kind]
+        left = self._join(join.left, in_order=True) if in_order and isinstance(join.left, JoinSource) else self.source(join.left)
+        word = {"INNER": "CROSS JOIN" if in_order else "JOIN", "LEFT": "LEFT JOIN", "RIGHT": "RIGHT JOIN"}[join.kind]
         on = f" ON {self.condition(join.on, join)}" if join.on is not None else " ON 1" if join.kind != "INNER" else ""
         return f"{left} {word} {right}{on}"
 
@@ -509,7 +509,9 @@ class Emitter:
         if one_group and not any(has_aggregate(o.expr) for o in select.outputs):
             outputs = self._made_aggregate(select)
         text = f"SELECT {'DISTINCT ' if distinct else ''}{outputs}"
-        if select.source is not None:
+        if isinstance(select.source, JoinSource):
+            text += f" FROM {self._join(select.source, in_order=keeps_join_order(select))}"
+        elif select.source is not None:
             text += f" FROM {self.source(select.source)}"
         if select.where is not None:
             text += f" WHERE {self.condition(select.where, select.source)}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from fauna.catalog.sqlite.columns import column_class, column_collation
-from fauna.ir.expressions import DIRECT_MAX, BoundSelect, ColumnRef, ParamSource, Typed
+from fauna.ir.expressions import DIRECT_MAX, BoundQuery, ColumnRef, ParamSource, Typed
 from fauna.shard.sqlite.compile.queries import Emitter
 
 
@@ -23,7 +23,7 @@ class _Borrowing(Emitter):
         return f"?{number}" if place < DIRECT_MAX else f"pick(?{number}, {place - DIRECT_MAX})"
 
 
-def side_query(query: BoundSelect, places: Mapping[Typed, int], *, distinct: bool) -> tuple[str, Sequence[int]]:
+def side_query(query: BoundQuery, places: Mapping[Typed, int], *, distinct: bool) -> tuple[str, Sequence[int]]:
     emitter = _Borrowing(places, has_barrier=False)
     text = emitter.query(query)
     return f"SELECT DISTINCT * FROM ({text})" if distinct else text, tuple(emitter.taken)

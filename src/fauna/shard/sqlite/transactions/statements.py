@@ -19,7 +19,7 @@ from fauna.ir.operations import Free
 from fauna.result.packets import PacketForm, Packets
 from fauna.shard.engine_errors import EngineError, NoSuchObject, RaisedByTrigger, UniqueViolation
 from fauna.shard.memory_rows import MemoryRows
-from fauna.shard.searches import Params, Search
+from fauna.shard.searches import PROBED_KEYS_MAX, Order, Params, Search
 from fauna.shard.shard import SERIALIZABLE, MatchCheck, Planned, Written
 from fauna.shard.sqlite.compile.conditions import free
 from fauna.shard.sqlite.connection import LARGE_BYTES, Mode, has_large
@@ -37,7 +37,6 @@ from fauna.sqltypes import MustMove, Row
 
 BATCH_ROWS: Final = 512
 """The rows that a long statement writes or locks before it lets others have the latch."""
-_PROBED_KEYS_MAX: Final = 1_000
 _DDL_WAIT_MIN_S: Final = 1.0  # even with NOWAIT, because the statement's rows may not be locked at all
 _FAILURES: Final = (apsw.Error, FaunaError, EngineError)
 
@@ -154,6 +153,9 @@ class Statements:
 
     def _lock_searches(self, searches: Sequence[Search], params: Params, *, shared: bool, keeps: bool = True) -> None:
         transaction, image = self.branch, self._image
+        if searches and searches[0].orders is not None:
+            best = self._best_order(searches[0].orders(), params)
+            searches = (*best, *searches[len(best) :])
         for search in searches:
             table = image.tables.get(search.table) or image.table(search.table)
             if not search.skips and table.is_logged:  # a temporary table has one user
@@ -162,6 +164,16 @@ class Statements:
                     wanted = self._narrowed(table, search, wanted, params)
                 with self._mutex:
                     transaction.lock_range(table, wanted, shared=shared, keeps=keeps)
+
+    def _best_order(self, orders: Sequence[Order], params: Params) -> Sequence[Search]:
+        best, fewest = orders[0], PROBED_KEYS_MAX + 1
+        for order in orders if len(orders) > 1 else ():
+            size: Any = self._side(order.size.sql, order.size.params(params))
+            if size and size[0][0] < fewest:
+                best, fewest = order, size[0][0]
+                if order.is_indexed:
+                    break
+        return best.searches
 
     def _lock_index_key(self, search: Search, params: Params, shared: bool) -> None:
         """Lock the value of a secondary unique key by which a row has been found."""
@@ -184,8 +196,8 @@ class Statements:
         with suppress(MustMove, *_FAILURES), guard.suspended():
             guard.start(None, inline=True)
             guard.checks_left *= 8
-            rows = outside_statement(self._image.rows, sql, params, _PROBED_KEYS_MAX + 1)
-            return rows if len(rows) <= _PROBED_KEYS_MAX else None
+            rows = outside_statement(self._image.rows, sql, params, PROBED_KEYS_MAX + 1)
+            return rows if len(rows) <= PROBED_KEYS_MAX else None
         return None
 
     def would_wait(self, searches: Sequence[Search], params: Params, *, inline: bool) -> bool:

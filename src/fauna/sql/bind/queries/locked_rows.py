@@ -6,11 +6,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from fauna.errors import error
-from fauna.ir.expressions import BoundSelect, JoinSource, Op, OutputColumn, TableSource, Typed, has_query
+from fauna.ir.expressions import BoundSelect, ColumnRef, JoinSource, Op, OutputColumn, TableSource, Typed, conjuncts, has_query
 from fauna.ir.operations import Free, LimitPlusOffset
 from fauna.ir.statements import Matching
 from fauna.plan.distribution import Distribution
 from fauna.plan.query import LockedRows
+from fauna.plan.search_bounds import as_first_row
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.queries.locked_tables import (
@@ -45,6 +46,8 @@ def locked_rows(context: BindContext, select: BoundSelect, of: Names) -> tuple[t
     tables = locked_tables(select, of)
     if has_untraceable_rows(select, of) or not tables:
         return (), None
+    if not context.remote and (first := as_first_row(select)) is not select and _is_end_of_index(first):
+        select = first
     # A subquery's tables may be on other shards than the row.
     needs_others = context.catalog.slots.shards > 1 and has_query(select.where)
     if isinstance(select.source, TableSource) and not _is_limited(select) and not select.ctes and not needs_others:
@@ -61,6 +64,22 @@ def locked_rows(context: BindContext, select: BoundSelect, of: Names) -> tuple[t
     return tuple([
         LockedRows(context.compiler.statement(row_numbers(select, [each])), each.table.physical) for each in tables
     ]), None  # fmt: skip
+
+
+def _is_end_of_index(first: BoundSelect) -> bool:
+    """Return whether InnoDB finds a MIN or MAX in one step: an index has the columns that WHERE fixes, and then this one."""
+    source, key, fixed = first.source, first.order_by[0].expr, set[str]()
+    if not isinstance(source, TableSource) or not isinstance(key, ColumnRef) or has_query(first.where):
+        return False
+    for term in conjuncts(first.where):
+        names = {part.physical for part in everything(term) if isinstance(part, ColumnRef)} - {key.physical}
+        if names and not (len(names) == 1 and isinstance(term, Op) and term.name in ("=", "<=>", "IS NULL")):
+            return False
+        fixed |= names
+    table = source.table
+    suffix = table.clustered_key.parts if table.clustered_key is not None else ()
+    indexes = [[table.by_name[part.column.lower()].physical for part in (*index.parts, *suffix)] for index in table.indexes]
+    return any({*names[: len(fixed)]} == fixed and names[len(fixed) :][:1] == [key.physical] for names in indexes)
 
 
 def check_names(select: BoundSelect, of: Names) -> None:
