@@ -23,3 +23,15 @@ int bind_value(sqlite3_stmt *statement, int number, PyObject *value, int *pointe
   *pointers = 1;
   return sqlite3_bind_blob64(statement, number, bytes, (uint64_t)size, SQLITE_STATIC) == SQLITE_OK;
 }
+
+PyObject *raise_failure(sqlite3 *database) {
+  if (PyErr_Occurred()) return NULL;
+  int code = sqlite3_extended_errcode(database);
+  PyObject *all = Py_BuildValue("(s)", sqlite3_errmsg(database)), *apsw = all == NULL ? NULL : PyImport_ImportModule("apsw");
+  PyObject *problem = apsw == NULL ? NULL : PyObject_CallMethod(apsw, "exception_for", "i", code);
+  if (problem != NULL && PyObject_SetAttrString(problem, "args", all) == 0) PyErr_SetObject((PyObject *)Py_TYPE(problem), problem);
+  Py_XDECREF(all);
+  Py_XDECREF(problem);
+  Py_XDECREF(apsw);
+  return NULL;
+}

@@ -13,4 +13,7 @@ int is_large(PyObject *value);
    is bound: the value must then outlive the statement's bindings. */
 int bind_value(sqlite3_stmt *statement, int number, PyObject *value, int *pointers);
 
+/* Raise SQLite's error as an apsw exception, unless a Python exception stopped the statement. Return NULL. */
+PyObject *raise_failure(sqlite3 *database);
+
 #endif

@@ -141,19 +141,6 @@ static PyObject *seal_block(PyObject *module, PyObject *arguments) {
 
 static void finalize(PyObject *capsule) { sqlite3_finalize(PyCapsule_GetPointer(capsule, "statement")); }
 
-/* Raise SQLite's error as an apsw exception, unless a Python exception stopped the statement. */
-static PyObject *raise_failure(sqlite3 *database) {
-  if (PyErr_Occurred()) return NULL;
-  int code = sqlite3_extended_errcode(database);
-  PyObject *all = Py_BuildValue("(s)", sqlite3_errmsg(database)), *apsw = all == NULL ? NULL : PyImport_ImportModule("apsw");
-  PyObject *problem = apsw == NULL ? NULL : PyObject_CallMethod(apsw, "exception_for", "i", code);
-  if (problem != NULL && PyObject_SetAttrString(problem, "args", all) == 0) PyErr_SetObject((PyObject *)Py_TYPE(problem), problem);
-  Py_XDECREF(all);
-  Py_XDECREF(problem);
-  Py_XDECREF(apsw);
-  return NULL;
-}
-
 static PyObject *prepare(PyObject *module, PyObject *arguments) {
   (void)module;
   PyObject *connection;

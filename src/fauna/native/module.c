@@ -59,6 +59,7 @@ static int (*const parts[])(PyObject *) = {
     add_generations,
     add_lines,
     add_normalize,
+    add_locks,
     add_log_writes,
     add_plain_replies,
     add_private_views,

@@ -34,6 +34,7 @@ int add_first_rows(PyObject *module);
 int add_generations(PyObject *module);
 int add_normalize(PyObject *module);
 int add_lines(PyObject *module);
+int add_locks(PyObject *module);
 int add_log_writes(PyObject *module);
 int add_private_views(PyObject *module);
 int add_progress(PyObject *module);

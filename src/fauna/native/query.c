@@ -204,6 +204,30 @@ static PyObject *Query_rows(PyObject *object, PyObject *const *given, Py_ssize_t
   return finish_run(self, &wanted, bind_all(self, given[0]));
 }
 
+/* run(arguments): take the statement's first step. Return the integer that its row begins with, None if it has no row, or
+   NotImplemented if nothing was done. The GIL is kept, so the statement must be short or call back into Python. */
+static PyObject *Query_run(PyObject *object, PyObject *arguments) {
+  Query *self = (Query *)object;
+  if (self->busy || self->started || self->statement == NULL || PySequence_Size(arguments) != self->parameters)
+    return PyErr_Occurred() ? NULL : Py_NewRef(Py_NotImplemented);
+  sqlite3 *database = sqlite3_db_handle(self->statement);
+  if (sqlite3_mutex_try(sqlite3_db_mutex(database)) != SQLITE_OK) Py_RETURN_NOTIMPLEMENTED;
+  self->busy = 1;
+  int code = bind_all(self, arguments) ? sqlite3_step(self->statement) : SQLITE_OK;
+  PyObject *found = PyErr_Occurred()      ? NULL
+                    : code == SQLITE_OK   ? Py_NewRef(Py_NotImplemented)
+                    : code == SQLITE_DONE ? Py_NewRef(Py_None)
+                    : code == SQLITE_ROW  ? PyLong_FromLongLong(sqlite3_column_int64(self->statement, 0))
+                                          : raise_failure(database);
+  PyObject *problem = PyErr_GetRaisedException(); /* resetting may run functions too */
+  sqlite3_reset(self->statement);
+  if (self->pointers) sqlite3_clear_bindings(self->statement);
+  self->pointers = self->busy = 0;
+  sqlite3_mutex_leave(sqlite3_db_mutex(database));
+  PyErr_SetRaisedException(problem);
+  return found;
+}
+
 /* --- Rows in pieces ------------------------------------------------------------------------------------------------- */
 
 /* start(arguments): start the query for `fetch`. Return False if the fast path does not apply. */
@@ -287,6 +311,7 @@ static PyObject *Query_stop(PyObject *object, PyObject *nothing) {
 
 static PyMethodDef Query_methods[] = {
     {"rows", (PyCFunction)(void (*)(void))Query_rows, METH_FASTCALL, "Return all rows as packets, or None if the fast path does not apply."},
+    {"run", Query_run, METH_O, "Return the first integer, None if there is no row, or NotImplemented if nothing was done."},
     {"start", Query_start, METH_O, "Start the query for `fetch`. Return False if the fast path does not apply."},
     {"fetch", (PyCFunction)(void (*)(void))Query_fetch, METH_FASTCALL, "Return the next packets, or None after the SQLite error in `problem`."},
     {"stop", Query_stop, METH_NOARGS, "Discard the remaining rows."},
@@ -295,6 +320,7 @@ static PyMethodDef Query_methods[] = {
 };
 static PyMemberDef Query_members[] = {
     {"count", T_LONGLONG, offsetof(Query, count), READONLY, "The number of rows of the last run."},
+    {"columns", T_INT, offsetof(Query, columns), READONLY, "The number of columns."},
     {"started", T_BOOL, offsetof(Query, started), READONLY, "True while `fetch` has more rows."},
     {"message", T_STRING_INPLACE, offsetof(Query, message), READONLY, "SQLite's text of an error."},
     {"problem", T_INT, offsetof(Query, problem), READONLY, "SQLite's extended code of an error."},

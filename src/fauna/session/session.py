@@ -130,6 +130,7 @@ class Session(State):
     def answer(self, text: str, inline: bool, replies: Replies | None) -> bytes | Result | LocalInfile:
         """Do `execute`. With `replies`, the statement is a command of its own, and its whole reply may be returned instead."""
         normalized, scope = None, self.scope
+        found: Any
         try:
             if type(text) is not str or len(text) > LONG_CHARACTERS or self.scope_is_old:
                 found = None
@@ -214,14 +215,6 @@ class Session(State):
         self.statement.note = None
         self.watch.stats = None
         self.untimed = running
-
-    def timed(self, errno: int) -> None:
-        """Note that the front end has sent the last statement's result, or the error `errno` in its place."""
-        statement = self.untimed
-        if statement is not None:
-            self.untimed = None
-            statement.errno = statement.errno or errno
-            statement_timing.record(self, statement)
 
     def attachments_left(self, *, committed: bool) -> None:
         done = PREPARED if self.transactions.is_xa else DONE

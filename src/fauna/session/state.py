@@ -38,6 +38,7 @@ from fauna.session.remote.stamped_commits import StampedCommits
 from fauna.session.routines.cache import RoutineCache
 from fauna.session.sequences import SessionSequences
 from fauna.session.statement import Params, Statement
+from fauna.session.status import statement_timing
 from fauna.session.status.digests import Digests
 from fauna.session.status.session_counters import StatusCounters
 from fauna.session.system_tables import SYSTEM_SCHEMAS
@@ -433,6 +434,14 @@ class State:
 
     def variable(self, name: str) -> object:
         return self.variables.get(name)
+
+    def timed(self, errno: int) -> None:
+        """Note that the front end has sent the last statement's result, or the error `errno` in its place."""
+        statement = self.untimed
+        if statement is not None:
+            self.untimed = None
+            statement.errno = statement.errno or errno
+            statement_timing.record(self, statement)
 
     def done(self, *, affected: int = 0, insert_id: int = 0, info: str = "") -> Result:
         """Return an OK result for a statement without a plan."""

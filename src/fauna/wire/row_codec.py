@@ -13,7 +13,7 @@ from __future__ import annotations
 import decimal
 import math
 from collections.abc import Callable, Mapping
-from functools import lru_cache, partial
+from functools import cache, lru_cache, partial
 from struct import Struct
 from typing import Any, Final
 
@@ -606,6 +606,7 @@ class ParamDecoder:
         return params
 
 
+@cache  # equal types that are one object compare quickly
 def _fixed_type(kind: Kind, unsigned: bool) -> SqlType:
     if kind is Kind.FLOAT:
         return SqlType(kind, 12, _NOT_FIXED)

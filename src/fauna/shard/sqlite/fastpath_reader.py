@@ -48,6 +48,17 @@ class PacketReader:
             self._counter.worked(SORTED)
         return data, query.count
 
+    def write(self, sql: str, params: Sequence[Any]) -> bool:
+        """Run a short write that returns no rows. Return False, having done nothing, if apsw must run it."""
+        query = self._queries.get(sql) or self._prepared(sql)
+        return query is not None and not query.columns and query.run(params) is None
+
+    def rowid(self, sql: str, params: Sequence[Any]) -> int | None:
+        """Return the integer that a short query finds first; None if it finds none, or apsw must run it."""
+        query = self._queries.get(sql) or self._prepared(sql)
+        found = None if query is None else query.run(params)
+        return found if type(found) is int else None
+
     def _prepared(self, sql: str) -> Query | None:
         if len(self._queries) >= self._kept_max:
             self.close()

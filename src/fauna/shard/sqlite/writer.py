@@ -13,6 +13,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
+from itertools import chain
 from pathlib import Path
 from typing import Any, Final
 
@@ -151,7 +152,7 @@ class ShardFile:
             raise MustMove
         try:
             self._begin(is_replaying=True, is_durable=False)
-            self.rows.apply(chunk for commit in commits for chunk in commit.chunks_for(shard))
+            self.rows.apply(chain.from_iterable([commit.chunks_for(shard) for commit in commits]))
             if commits[-1].number > self.log_number:
                 self._connection.execute(_SET_LOG_NUMBER, (commits[-1].number,))
             self._commit()
@@ -164,7 +165,8 @@ class ShardFile:
         for commit in commits:
             entry = commit.entries[shard]
             self.height = entry.block[0] if entry.block is not None else self.height
-            shard.tell_watchers(commit)
+            if shard.watches:
+                shard.tell_watchers(commit)
             entry.applied()
         self.applied = commits[-1].position
         for _ in commits:

@@ -28,23 +28,21 @@ _CHUNK_BYTES: Final = 1 << 20
 class Changes:
     """A list of changes, whose older part moves to a temporary file once it is large. One thread changes it; any may read.
 
-    tail     the changes that are in memory, which follow the `spilled` ones
-    size     an upper estimate of the bytes of all rows
+    tail      the changes that are in memory, which follow the `spilled` ones
+    is_large  it has a file
+    size      an upper estimate of the bytes of all rows
     """
 
-    __slots__ = ("_chunks", "_file", "_lock", "_numbers", "_tail_from", "size", "spilled", "tail")
+    __slots__ = ("_chunks", "_file", "_lock", "_numbers", "_tail_from", "is_large", "size", "spilled", "tail")
 
     def __init__(self) -> None:
         self.tail: list[Change] = []
         self.spilled = self.size = self._tail_from = 0
+        self.is_large = False
         self._file: IO[bytes] | None = None
 
     def __len__(self) -> int:
         return self.spilled + len(self.tail)
-
-    @property
-    def is_large(self) -> bool:
-        return self._file is not None
 
     def add(self, changes: list[Change]) -> bool:
         """Append changes. Return True if the caller should `spill`."""
@@ -63,6 +61,7 @@ class Changes:
                 self._numbers: dict[Any, int] = {}
                 self._chunks: list[tuple[int, int, int, frozenset[Any]]] = []  # first index, offset, bytes, tables
                 self._file = temporary_file("faunadb-changes-", buffered=False)
+                self.is_large = True
             while self.tail:
                 self._spill_chunk(self._file, self.tail[:_CHUNK_ROWS])
         except OSError as failed:

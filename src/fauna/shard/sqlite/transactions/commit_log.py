@@ -163,31 +163,32 @@ class CommitLog:
         except InvalidTag, ValueError:
             raise StartError(f"'{self._path}' is damaged, or has another key", "restore the directory from a backup") from None
 
-    def append(self, frames: Iterable[tuple[int, int, bytes]], unsynced: int) -> None:
-        """Write a commit's frames, each given as shard, kind and bytes. After error 1021 or 1180 the log is as before.
+    def append(self, frames: Iterable[tuple[int, int, bytes]], unsynced: int) -> bool:
+        """Write a commit's frames, each given as shard, kind and bytes, and return whether there were any.
 
-        `unsynced` is at least the number of earlier commits that are not durable."""
-        number, offset, checksum = self.number + 1, self.size, self._checksum
-        end = unsynced + 2 if unsynced < 254 else 1
-        pieces: list[bytes] = []
-        waiting = 0
+        `unsynced` is at least the number of earlier commits that are not durable. After an error the log is as before."""
+        number, offset, checksum, coming = self.number + 1, self.size, self._checksum, iter(frames)
+        if (frame := next(coming, None)) is None:
+            return False
+        waiting = b""
         try:
-            for (shard, kind, data), is_last in _with_last(frames):
+            while frame is not None:
+                (shard, kind, data), frame = frame, next(coming, None)
                 if self._cipher is not None:
                     data = (nonce := os.urandom(_NONCE_BYTES)) + self._cipher.encrypt(nonce, data, None)
-                head = _HEAD.pack(len(data), number, shard, kind, end * is_last)
+                head = _HEAD.pack(len(data), number, shard, kind, 0 if frame else unsynced + 2 if unsynced < 254 else 1)
                 checksum = crc32(data, crc32(head, checksum))
-                pieces += (_CHECKSUM.pack(checksum), head, data)
-                waiting += len(data)
-                if waiting > _JOINED_BYTES_MAX:
-                    for piece in pieces:
-                        offset = self._write(piece, offset)
-                    pieces, waiting = [], 0
-            offset = self._write(b"".join(pieces), offset)
+                waiting += _CHECKSUM.pack(checksum) + head
+                if len(waiting) + len(data) > _JOINED_BYTES_MAX:
+                    offset, waiting = self._write(data, self._write(waiting, offset)), b""
+                else:
+                    waiting += data
+            offset = self._write(waiting, offset)
         except OSError as failed:
             is_full = failed.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
             raise error("DISK_FULL" if is_full else "ERROR_DURING_COMMIT", f"cannot write the commit log: {failed}") from failed
         self.number, self.size, self._checksum = number, offset, checksum
+        return True
 
     def _write(self, data: bytes, offset: int) -> int:
         end = offset + len(data)
@@ -236,12 +237,3 @@ def _is_one_byte(difference: int, length: int) -> bool:
         if difference < 256:
             return True
     return False
-
-
-def _with_last[Item](items: Iterable[Item]) -> Iterator[tuple[Item, bool]]:
-    waiting: list[Item] = []
-    for item in items:
-        if waiting:
-            yield waiting.pop(), False
-        waiting.append(item)
-    yield waiting.pop(), True

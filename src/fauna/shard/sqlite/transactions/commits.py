@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Hashable, Iterable, Iterator
-from itertools import groupby
+from collections.abc import Callable, Iterable, Iterator
+from itertools import chain, groupby
+from operator import itemgetter
 from typing import Final
 
 from fauna.chain.encoding import Header, block_hash, split_payload, varint
@@ -21,25 +22,28 @@ from fauna.shard.sqlite.transactions.changes import Change
 from fauna.shard.sqlite.transactions.commit_log import BLOCK, HEADER_LENGTH, PART, UNSEALED, CommitLog, Frame, split_block
 from fauna.shard.sqlite.transactions.locks import Table
 from fauna.shard.stamp import Stamp
-from fauna.sqltypes import Row
 
 _LOG: Final = logging.getLogger(__name__)
 _COUNTERS: Final = "auto_increment"
+_TABLE: Final = itemgetter(0)
+_ROW: Final = itemgetter(0, 1)
+_OLD: Final = itemgetter(2)
 
 
 def netted(changes: list[Change]) -> list[Change]:
     """Return each row's first old and last new version, in the order of the rows' first changes."""
-    net: dict[tuple[Table, Hashable], Change] = {change[:2]: change for change in changes}
-    if len(net) == len(changes):
+    rows = list(map(_ROW, changes))
+    last = dict(zip(rows, changes, strict=True))
+    if len(last) == len(rows):
         return changes
-    first: dict[tuple[Table, Hashable], Row | None] = {change[:2]: change[2] for change in reversed(changes)}
-    return [(*row, first[row], last[3]) for row, last in net.items() if first[row] is not None or last[3] is not None]
+    first = dict(zip(reversed(rows), map(_OLD, reversed(changes)), strict=True))
+    return [(table, key, old, new) for row, (table, key, _, new) in last.items() if (old := first[row]) or new]
 
 
 class _Payload:
     """Encoded changes. Once they are many, they are hashed and compressed as they arrive, before the commit has its turn."""
 
-    __slots__ = ("few", "parts", "prefix")
+    __slots__ = ("few", "prefix")
 
     def __init__(self) -> None:
         self.few: list[bytes] = []
@@ -57,11 +61,12 @@ class _Payload:
 class Entry:
     """One shard's share of a commit.
 
-    rows   what the shard's file gets besides the transaction's changes: counters and the block
-    parts  yields the parts of a large block
+    rows      what the shard's file gets besides the transaction's changes: counters and the block
+    counters  the AUTO_INCREMENT counters that it raises, by table id
+    parts     yields the parts of a large block
     """
 
-    __slots__ = ("block", "defines", "parts", "rows", "sealed", "shard", "unsealed")
+    __slots__ = ("block", "counters", "defines", "parts", "rows", "sealed", "shard", "unsealed")
 
     def __init__(self, shard: ShardParts) -> None:
         self.shard = shard
@@ -69,6 +74,7 @@ class Entry:
         self.unsealed: _Payload | None = None
         self.defines = False
         self.rows: list[Change] = []
+        self.counters: tuple[tuple[int, int], ...] = ()
         self.block: tuple[int, bytes, bytes, bytes] | None = None
         self.parts: Callable[[], Iterable[bytes]] = tuple
 
@@ -91,6 +97,7 @@ class Entry:
             table = self.shard.table(_COUNTERS)
             change: Change = table, table_id, (table_id, stored) if stored else None, (table_id, next_value)
             self.rows.append(change)
+            self.counters += ((table_id, next_value),)
             self.add([change], (table,), 0)
 
     def seal(self, stamp: Stamp, packer: Packer) -> None:
@@ -117,33 +124,37 @@ class Entry:
         if stamp.gtrid:
             self.rows.append((shard.table("fauna_transactions"), (), None, (stamp.gtrid, height)))
 
-    def frames(self, packer: Packer) -> Iterator[tuple[int, int, bytes]]:
+    def frames(self, packer: Packer) -> Iterable[tuple[int, int, bytes]]:
+        """Return its frames for the log, each as shard, kind and bytes."""
         number, unsealed = self.shard.number, self.unsealed
+        frames: Iterable[tuple[int, int, bytes]] = ()
         if self.block is not None:
             _, header, payload, _ = self.block
-            yield from ((number, PART, part) for part in self.parts())
-            yield number, BLOCK, HEADER_LENGTH.pack(len(header)) + header + payload
-        if unsealed is not None and unsealed.prefix is not None:
-            yield from ((number, UNSEALED, part) for part in unsealed.prefix.ending_with(unsealed.few)[1]())
-        elif unsealed is not None:
-            yield number, UNSEALED, packer.pack([varint(len(change)) + change for change in unsealed.few])
+            frames = ((number, BLOCK, HEADER_LENGTH.pack(len(header)) + header + payload),)
+            if self.sealed.prefix is not None:
+                frames = chain(((number, PART, part) for part in self.parts()), frames)
+        if unsealed is None:
+            return frames
+        if unsealed.prefix is not None:
+            return chain(frames, ((number, UNSEALED, part) for part in unsealed.prefix.ending_with(unsealed.few)[1]()))
+        return chain(frames, ((number, UNSEALED, packer.pack([varint(len(change)) + change for change in unsealed.few])),))
 
     def logged(self, time_us: int) -> None:
         """Advance the shard's chain and counters, now that the log has this entry."""
-        shard, sealer = self.shard, self.shard.file.sealer
-        if self.block is not None and sealer is not None:
-            sealer.height, sealer.hash, sealer.time_us = self.block[0], self.block[3], time_us
+        shard, sealer, block = self.shard, self.shard.file.sealer, self.block
+        if block is not None and sealer is not None:
+            sealer.height, sealer.hash, sealer.time_us = block[0], block[3], time_us
             if self.defines:
-                sealer.schema = sealer.height
-        for table, table_id, _, row in self.rows:
-            if table.name == _COUNTERS and row is not None:
-                shard.counters[table_id] = row[1]  # type: ignore[index, assignment]
+                sealer.schema = block[0]
+        if self.counters:
+            shard.counters.update(self.counters)
         self.sealed.few = []
 
     def applied(self) -> None:
-        for payload in (self.sealed, self.unsealed):
-            if payload is not None and payload.prefix is not None:
-                payload.prefix.close()
+        if self.sealed.prefix is not None:
+            self.sealed.prefix.close()
+        if self.unsealed is not None and self.unsealed.prefix is not None:
+            self.unsealed.prefix.close()
 
 
 class Commit:
@@ -168,32 +179,32 @@ class Commit:
         self.number = self.synced = self.position = 0
         self.entries: dict[ShardParts, Entry] = {}
         self.tables: set[Table] = set()
-        for chunk in changes.chunks() if changes.is_large else (changes.tail,):
-            tables = {change[0] for change in chunk}
-            self.tables |= tables
-            if len(chunk) > 1 and not changes.is_large:  # a replay needs the original order unless each row occurs once
+        shards, is_large = transaction.engine.shards, changes.is_large
+        for chunk in changes.chunks() if is_large else (changes.tail,) if changes.tail else ():
+            self.tables |= (tables := set(map(_TABLE, chunk)))
+            if len(chunk) > 1 and not is_large:  # a replay needs the original order unless each row occurs once
                 chunk = netted(chunk)
-            shards = {table.shard for table in tables}
-            for shard in shards:
-                own = chunk if len(shards) == 1 else [change for change in chunk if change[0].shard is shard]
-                self.entry(shard).add(own, tables if len(shards) == 1 else [t for t in tables if t.shard is shard], changes.size)
+            if len(shards) == 1:
+                self.entry(shards[0]).add(chunk, tables, changes.size)
+                continue
+            for shard in {table.shard for table in tables}:
+                own = [change for change in chunk if change[0].shard is shard]
+                self.entry(shard).add(own, [table for table in tables if table.shard is shard], changes.size)
         for shard, _ in transaction.counters:
             self.entry(shard)
 
     def entry(self, shard: ShardParts) -> Entry:
         return self.entries.get(shard) or self.entries.setdefault(shard, Entry(shard))
 
-    def chunks_for(self, shard: ShardParts) -> Iterator[list[Change]]:
-        """Yield all that a shard's file must apply."""
+    def chunks_for(self, shard: ShardParts) -> Iterable[list[Change]]:
+        """Return all that a shard's file must apply."""
         entry, changes = self.entries[shard], self.changes
-        if len(self.entries) == 1 and not changes.is_large:
-            yield changes.tail
-        else:
-            yield from changes.chunks(of=frozenset([table for table in self.tables if table.shard is shard]))
-        if entry.block is not None:
-            for number, part in enumerate(entry.parts()):
-                yield [(shard.table("fauna_block_parts"), (), None, (entry.block[0], number, part))]
-        yield entry.rows
+        if len(self.entries) == 1 and not changes.is_large and entry.sealed.prefix is None:
+            return (changes.tail + entry.rows,)
+        own = changes.chunks(of=frozenset([table for table in self.tables if table.shard is shard]))
+        table, height = shard.table("fauna_block_parts"), entry.block[0] if entry.block is not None else 0
+        parts: Iterator[list[Change]] = ([(table, (), None, (height, *part))] for part in enumerate(entry.parts()))
+        return chain(own, parts, (entry.rows,))
 
 
 def recover(shard: ShardParts, log: CommitLog) -> None:

@@ -14,10 +14,10 @@ import logging
 import os
 import threading
 from collections import deque
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
-from itertools import count
+from itertools import chain, count
 from pathlib import Path
 from typing import Any, Final
 
@@ -176,16 +176,16 @@ class Engine:
         """Commit a transaction that has left its client. It is visible and durable when the ticket is done.
 
         `gtrid` and `shards` name it. An error before it is logged calls `failed`, which by default rolls it back."""
-        failed = failed or partial(self.roll_back, transaction)
         try:
             commit = Commit(transaction, Stamp(0, transaction.terms.user, gtrid, shards), shown)
             for number in shards:
                 commit.entry(self.shards[number])
             ticket = self._log(commit)
         except BaseException:
-            failed()
+            failed() if failed is not None else self.roll_back(transaction)
             raise
         if ticket is None:
+            failed = failed or partial(self.roll_back, transaction)
             ticket = OneShot()
             ticket.commit = "waiting"
             self._defer(partial(self._log_later, commit, ticket, failed))
@@ -221,16 +221,18 @@ class Engine:
                 if shard.exclusive is not None:
                     return None
                 shard.before_commit()
-            self.check_writable()
+            if self.group.syncs.problem or self._is_closed:
+                self.check_writable()
             self._reserve(commit)
             for (shard, table_id), next_value in transaction.counters.items():
                 entries[shard].count(table_id, next_value)
-            stamp, name = self._seal(commit)
-            is_logged = bool(name) or any(entry.unsealed is not None for entry in entries.values())
-            if is_logged:
-                self.log.append((frame for entry in entries.values() for frame in entry.frames(self._packer)), len(self._pending))
+            name = self._seal(commit)
+            frames: Iterable[tuple[int, int, bytes]] = ()
+            for entry in entries.values():
+                frames = chain(frames, entry.frames(self._packer)) if frames else entry.frames(self._packer)
+            if is_logged := self.log.append(frames, len(self._pending)):
                 for entry in entries.values():
-                    entry.logged(stamp.time_us)
+                    entry.logged(commit.stamp.time_us)
             commit.number = self.log.number
             with self.mutex:
                 ticket = self.group.ticket(is_new=is_logged)
@@ -244,8 +246,8 @@ class Engine:
             self._has_work.set()
         return ticket
 
-    def _seal(self, commit: Commit) -> tuple[Stamp, str]:
-        """Make the blocks, and return their stamp and the commit's name, which is "" if there is no block.
+    def _seal(self, commit: Commit) -> str:
+        """Complete the stamp, make the blocks, and return the commit's name, which is "" if there is no block.
 
         A named commit has a block on each of its shards, even without changes: any of them gives its time."""
         stamp = commit.stamp
@@ -254,19 +256,19 @@ class Engine:
             if entry.sealed.few or entry.sealed.prefix is not None or shard.number in stamp.shards and shard.settings.chain
         ]  # fmt: skip
         if not sealed:
-            return stamp, ""
+            return ""
         if len(sealed) > 1 or stamp.gtrid:
             shards = tuple(sorted([entry.shard.number for entry in sealed]))
-            stamp = Stamp(0, stamp.user, stamp.gtrid or next(self._names), shards)
+            stamp = commit.stamp = Stamp(0, stamp.user, stamp.gtrid or next(self._names), shards)
         stamp.time_us = self.clock.next_us()
         for entry in sealed:
             entry.seal(stamp, self._packer)
-        return stamp, stamp.gtrid or f"{entry.shard.number}:{entry.rows[-1][1]}"
+        return stamp.gtrid or f"{entry.shard.number}:{entry.rows[-1][1]}"
 
     def _reserve(self, commit: Commit) -> None:
         """Take the room to apply a commit, or raise error 1021, so that it is the commit that fails on a full disk."""
         changes = commit.changes
-        needed = min(len(changes) + 2, _SCATTERED_ROWS_MAX) * _ROOM_PER_ROW + changes.size * _ROOM_PER_BYTE
+        needed = min(changes.spilled + len(changes.tail) + 2, _SCATTERED_ROWS_MAX) * _ROOM_PER_ROW + changes.size * _ROOM_PER_BYTE
         if not self._takes_room(commit, needed):
             self.sync_log()
             for shard in self.shards:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
+from operator import attrgetter
 from typing import Any, Final
 
 import apsw
@@ -29,6 +30,7 @@ from fauna.sqltypes import Row
 
 _LOG: Final = logging.getLogger(__name__)
 _CAPTURED_MAX: Final = 2048
+_CAPTURED: Final = attrgetter("table_name", "rowid", "rowid_new", "old", "new")
 _TRIAL: Final = "fauna_trial"
 _UNREAD: Final[Any] = object()
 
@@ -89,9 +91,8 @@ class Image:
                 shape = read_shape(self.connection, name, shard.equal_key, self._compute)
             table = self.tables[name] = shard.table(name)
             if not table.users or getattr(table, "shape", None) is None:  # the ranges of its users keep their key functions
-                table.define(shape, (), ())
-            table.parents, table.children = shard.engine.references(name)
-            table.has_secondary_children = any(each.columns in shape.secondary for each in table.children)
+                table.define(shape)
+            table.relate(*shard.engine.references(name))
         return table
 
     # -- rebasing
@@ -162,17 +163,17 @@ class Image:
 
     def _note(self, update: apsw.PreUpdate) -> None:
         """Record a row that is about to change. This is the pre-update hook."""
-        capture, name = self.capture, update.table_name
-        if capture is None or name[0] == "i":  # part of a full-text index
+        capture = self.capture
+        if capture is None or update.table_name[0] == "i":  # part of a full-text index
             return
         if self._has_unread:
             self._read_new_row(capture)
         if len(capture.rows) >= _CAPTURED_MAX:
             capture.overflow(capture)
         try:
-            capture.rows.append((name, update.rowid, update.rowid_new, update.old, update.new))
+            capture.rows.append(_CAPTURED(update))
         except apsw.RangeError:  # SQLite miscounts the columns of a table that has VIRTUAL ones
-            op, rowid = update.op, update.rowid
+            name, op, rowid = update.table_name, update.op, update.rowid
             old = None if op == "INSERT" else self.row(self.table(name), rowid)
             capture.rows.append((name, rowid, update.rowid_new, old, None if op == "DELETE" else _UNREAD))
             if op != "DELETE":
@@ -205,19 +206,15 @@ class Image:
         rows: list[Any] = capture.rows
         capture.rows = []
         changes: list[Change] = []
-        known = ""
         for name, key, key_new, old, new in rows:
-            if name != known:
-                table, known = self.tables.get(name) or self.table(name), name
-                shape = table.shape
+            table = self.tables.get(name) or self.table(name)
+            shape = table.shape
             if shape.reals and old is not None:  # SQLite shows the default of a newer column as it was written
                 old = tuple([float(each) if at in shape.reals and type(each) is int else each for at, each in enumerate(old)])
             if shape.primary:
                 key, key_new = [tuple([row[at] for at in shape.primary]) if row else () for row in (old, new)]
-            if old is None:
-                changes.append((table, key_new, None, new))
-            elif key == key_new and new is not None:
-                changes.append((table, key, old, new))
+            if old is None or new is not None and key == key_new:
+                changes.append((table, key_new, old, new))
             else:
                 changes.append((table, key, old, None))
                 if not shape.primary and key > table.freed_rowid:

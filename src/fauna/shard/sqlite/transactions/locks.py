@@ -15,6 +15,7 @@ from operator import contains
 from typing import Any, Final, NamedTuple
 
 from fauna.chain.encoding import text
+from fauna.native.library import changes_with
 from fauna.shard.searches import Params, Search, SideQuery
 from fauna.shard.sqlite.parts import ShardParts, TransactionParts
 from fauna.shard.sqlite.shapes import UNKNOWN_KEY, KeyOf, Shape, comparable, values_at
@@ -105,10 +106,7 @@ class Footprint:
         """Return the changes whose old or new row has one of the range's keys."""
         changes, key_of, keys = self.changes, wanted.key_of, wanted.keys
         if len(changes) <= _SCANNED_MAX:
-            return [
-                change for change in changes
-                if change[2] is not None and key_of(change[2]) in keys or change[3] is not None and key_of(change[3]) in keys
-            ]  # fmt: skip
+            return changes_with(changes, key_of, keys)
         if key_of is _ALL_COLUMNS:
             return changes
         self._indexes = self._indexes or {}
@@ -177,6 +175,7 @@ class Table:
     users         the footprints of the transactions that have not ended, which includes commits that are not durable yet
     recent        for the commits that a snapshot must not see, oldest first: the position, and the footprint or, if the
                   changed rows are unknown, the names of the tables that were changed together
+    referred      picks the values to which its children refer
     changed       about how many rows commits have changed since the statistics last looked
     last_commit   the position of the latest commit that changed it
     redefined_at  `Engine.definitions` after the latest DDL on it
@@ -188,7 +187,7 @@ class Table:
     __slots__ = (
         "_keys", "_pickers", "changed", "children", "encoded_name", "freed_rowid", "has_secondary_children",
         "is_logged", "is_sealed", "last_commit",
-        "name", "parents", "recent", "redefined_at", "shape", "shard", "users", "wanted_by",
+        "name", "parents", "recent", "referred", "redefined_at", "shape", "shard", "users", "wanted_by",
     )  # fmt: skip
 
     def __init__(self, shard: ShardParts, name: str) -> None:
@@ -205,12 +204,18 @@ class Table:
         self.parents: Sequence[Reference] = ()
         self.children: Sequence[Reference] = ()
         self.has_secondary_children = False
+        self.referred: Picker = tuple
         self._keys: dict[tuple[str, ...], tuple[KeyOf, KeyOf | None]] = {}
         self._pickers: dict[Collection[str], Callable[[Row], Any]] = {}
 
-    def define(self, shape: Shape, parents: Sequence[Reference], children: Sequence[Reference]) -> None:
-        self.shape, self.parents, self.children = shape, parents, children
-        self._keys, self._pickers = {}, {}
+    def define(self, shape: Shape) -> None:
+        self.shape, self._keys, self._pickers = shape, {}, {}
+
+    def relate(self, parents: Sequence[Reference], children: Sequence[Reference]) -> None:
+        self.parents, self.children = parents, children
+        self.has_secondary_children = any(each.columns in self.shape.secondary for each in children)
+        columns = [each.columns for each in children]
+        self.referred = self.picker(frozenset().union(*columns)) if all(columns) else tuple
 
     def picker(self, columns: Collection[str]) -> Callable[[Row], Any]:
         """Return the function that picks the values of these columns from a row."""
@@ -254,14 +259,15 @@ class Table:
 
     # -- conflicts
 
-    def others(self, owner: TransactionParts) -> Collection[Footprint]:
-        """Return the footprints that `owner` must respect, which may include its own.
+    def others(self, owner: TransactionParts, among: Collection[Footprint] | None = None) -> Collection[Footprint]:
+        """Return the footprints, of all or `among` these, that `owner` must respect. They may include its own.
 
         A single statement passes commits that only wait for the disk, because its own reply comes after theirs."""
+        among = self.users.values() if among is None else among
         if not owner.is_alone:
-            return self.users.values()
-        respected = [each for user, each in self.users.items() if not user.is_committing or user.waiters]
-        owner.has_passed |= len(respected) < len(self.users)
+            return among
+        respected = [each for each in among if not each.owner.is_committing or each.owner.waiters]
+        owner.has_passed |= len(respected) < len(among)
         return respected
 
     def blocks_search(self, owner: TransactionParts, wanted: Range, entry: Picker | None, *, shared: bool) -> Blocked | None:

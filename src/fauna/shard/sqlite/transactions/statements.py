@@ -38,6 +38,7 @@ from fauna.sqltypes import MustMove, Row
 BATCH_ROWS: Final = 512
 """The rows that a long statement writes or locks before it lets others have the latch."""
 _DDL_WAIT_MIN_S: Final = 1.0  # even with NOWAIT, because the statement's rows may not be locked at all
+_WRITE: Final = Mode.FIRST_WRITE
 _FAILURES: Final = (apsw.Error, FaunaError, EngineError)
 
 
@@ -293,16 +294,16 @@ class Statements:
             if image.depth:
                 return None
             handle.guard.start(transaction.watch, inline=inline)
-            rowids: Any = handle.execute(find, params).fetchall()
-            if not rowids:
+            rowid = handle.in_c.rowid(find, params)
+            if rowid is None:
                 return None
             table = image.tables.get(name) or image.table(name)
             if table.shape.secondary and (search := statement.searches()[0]).is_secondary:
                 self._lock_index_key(search, params, shared)
             with self._mutex:
-                transaction.lock_rows(table, rowids[0], shared=shared)
+                transaction.lock_rows(table, (rowid,), shared=shared)
             if transaction.stale is not None:
-                transaction.stale.refreshed.add((name, rowids[0][0]))
+                transaction.stale.refreshed.add((name, rowid))
             found: Packets | list[Row] | None
             found = (
                 handle.execute(statement.sql, params).fetchall()  # type: ignore[assignment]
@@ -409,27 +410,31 @@ class Statements:
     ) -> Written:  # fmt: skip
         transaction, image = self.branch, self._image
         self._enter(inline)
-        changes, handle = transaction.changes, image.handle
+        changes, handle, connection, depth, guard = (
+            transaction.changes,
+            image.handle,
+            image.connection,
+            image.depth,
+            image.handle.guard,
+        )
         mark, outer, capture = changes.spilled + len(changes.tail), image.capture, Capture(self._overflow)
         searches: Sequence[Search] = ()
-        saved = handle.guard.save() if image.depth else None
+        saved = guard.save() if depth else None
         try:
             if reads is not None:
                 searches = reads.searches()
                 if len(searches) != 1 or not searches[0].is_unique:  # the lock of a row with that key is enough
                     self._lock_searches(searches, params, shared=False)
                     searches = ()
-            execute = handle.execute if saved is None else image.connection.execute
-            handle.guard.start(transaction.watch, inline=inline, mode=Mode.FIRST_WRITE)
-            image.capture = capture
-            image.depth += 1
+            guard.start(transaction.watch, inline=inline, mode=_WRITE)
+            image.capture, image.depth = capture, depth + 1
             try:
-                rows: Any = execute(sql, params, can_cache=inline or not has_large(params)).fetchall()
+                rows: Any = ()
+                is_short = inline or (searches or reads is None) and not has_large(params)
+                if depth or not (is_short and handle.in_c.write(sql, params)):
+                    rows = connection.execute(sql, params, can_cache=inline or not has_large(params)).fetchall()
             finally:
-                image.depth -= 1
-                image.capture = outer
-                handle.guard.timed = False
-            connection = image.connection
+                image.capture, image.depth, guard.timed = outer, depth, False
             changed = connection.changes()
             if renumbers and capture.rows:
                 image.renumber(capture)
@@ -446,7 +451,7 @@ class Statements:
             raise transaction.failure(self._undone(failed, capture, mark, sql, params, searches, inline)) from None
         finally:
             if saved is not None:
-                handle.guard.restore(saved)
+                guard.restore(saved)
             elif handle.has_versions or not image.is_open:
                 image.drop()
             self._latch.release()
@@ -462,8 +467,9 @@ class Statements:
         if capture.problem is None:
             with self._mutex:
                 transaction.lock_changes(changes)
-                for name, rowid in matched:
-                    transaction.lock_matched(image.table(name), rowid)
+                if matched:
+                    for name, rowid in matched:
+                        transaction.lock_matched(image.table(name), rowid)
                 if parents:
                     self._hold(parents, changes)
         if must_spill:

@@ -17,7 +17,7 @@ from typing import Any, Final, NoReturn
 
 from fauna.catalog.slot_map import SlotMap
 from fauna.errors import SqlError, error
-from fauna.native.library import size_of_changes
+from fauna.native.library import rivals, size_of_changes
 from fauna.shard.engine_errors import PlanOutdated
 from fauna.shard.lock_report import LockWait
 from fauna.shard.shard import READ_COMMITTED, SERIALIZABLE, Planned, TransactionOptions
@@ -380,8 +380,9 @@ class Transaction:
         for key in keys:
             if key in mine.rows or shared and key in mine.shares:
                 continue
-            if len(table.users) > 1 and (blocked := table.blocks_row(table.others(self), mine, key, shared=shared)) is not None:
-                self.wait_for(blocked if waits_in_turn else blocked.without_turn())
+            if others := rivals(table.users, mine, key, False):
+                if (blocked := table.blocks_row(table.others(self, others), mine, key, shared=shared)) is not None:
+                    self.wait_for(blocked if waits_in_turn else blocked.without_turn())
             if mine.is_whole:
                 continue
             if not shared:
@@ -469,16 +470,17 @@ class Transaction:
             table, key, old, new = change
             if table is not known:
                 known, mine = table, self.footprints.get(table) or self._enter(table)
-                others = table.others(self) if len(table.users) > 1 else ()
-            if others and (blocked := table.blocks_change(others, mine, change)) is not None:
-                self.wait_for(blocked)
+            if others := rivals(table.users, mine, key, True):
+                if (blocked := table.blocks_change(table.others(self, others), mine, change)) is not None:
+                    self.wait_for(blocked)
             is_first = mine.rows.get(key) is None
             if old is not None:
-                if new is None or (key_columns := table.shape.key_columns)(old) != key_columns(new):
-                    mine.frees = True
-                for reference in table.children:
-                    if new is None or (pick := table.picker(reference.columns))(old) != pick(new) or not reference.columns:
-                        self.await_related(table, reference, old)
+                if new is None or table.shape.key_columns(old) != table.shape.key_columns(new):
+                    mine.frees = table.shape.unique_keys != ()  # the row's lock covers its rowid
+                if table.children and (new is None or table.referred(old) != table.referred(new)):
+                    for reference in table.children:
+                        if new is None or (pick := table.picker(reference.columns))(old) != pick(new) or not reference.columns:
+                            self.await_related(table, reference, old)
                 if is_first and self.snapshot is not None and table.last_commit > self.snapshot.position:
                     self.must_be_fresh(table, key, old)
             if not mine.is_whole:
@@ -496,8 +498,10 @@ class Transaction:
                 self.wait_for(blocked.without_turn())
 
     def must_be_fresh(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row) -> None:
+        if self.stale is None or (table.name, key) in self.stale.refreshed and len(self.engine.shards) == 1:
+            return
         is_checked = self.terms.checks_writes is not None and self.terms.checks_writes()
-        if self.stale is not None and self.stale.refuses(table, key, latest, checks=is_checked, upserts=self.upserts):
+        if self.stale.refuses(table, key, latest, checks=is_checked, upserts=self.upserts):
             raise error("SNAPSHOT_CONFLICT")
 
     def lock_matched(self, table: Table, rowid: int) -> None:
