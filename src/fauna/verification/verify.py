@@ -11,6 +11,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
+import apsw
+
 from fauna.catalog.slot_map import ONE_SHARD
 from fauna.chain.merkle import EMPTY_ROOT
 from fauna.shard.sqlite.connection import Configure
@@ -19,7 +21,7 @@ from fauna.verification import wal_check
 from fauna.verification.across_shards import check_across, check_coordinator
 from fauna.verification.commit_log import damage_of_log, with_logged_commits
 from fauna.verification.engine_tables import check_engine, check_objects
-from fauna.verification.files import hold_offline, log_of, shard_files
+from fauna.verification.files import hold_offline, log_of, open_to_read, shard_files
 from fauna.verification.findings import UNCOMPARED, CannotVerify, Finding, ProgressCallback, Report, Stop, Stopped, never
 from fauna.verification.names import Names, read_catalog
 from fauna.verification.retention import check_retention
@@ -106,6 +108,13 @@ def _in_logs(directory: Path, shards: Collection[int]) -> Iterator[Finding]:
                 yield Finding(number, f"row versions: {problem}", source="history")
 
 
+def _stored_bytes(path: Path, at_rest: bool) -> int:
+    """Return the size of a shard's pages. That of its WAL says little: it repeats pages, and has room for more."""
+    with suppress(apsw.Error), closing(open_to_read(path, lambda connection: None, at_rest=at_rest)) as connection:
+        return int(connection.execute("PRAGMA page_count").get * connection.execute("PRAGMA page_size").get)
+    return 0  # the check of that file reports it
+
+
 class _Verification:
     def __init__(
         self, directory: Path, configure: Configure, request: Request, at_rest: bool, processes: int | None, stop: Stop,
@@ -117,8 +126,8 @@ class _Verification:
         self._progress = on_progress
         self._report = Report()
         self._files = shard_files(directory)
-        size = sum(path.stat().st_size for file in self._files.values() for path in (file, log_of(file)) if path.exists())
         if processes is None:
+            size = sum([_stored_bytes(path, at_rest) for path in self._files.values()])
             processes = 0 if size < _IN_PROCESS_BYTES_MAX else os.cpu_count() or 1
         self._processes = processes
         self._setup = Setup(self._files, secrets.token_bytes(32), configure, at_rest)
