@@ -1,4 +1,4 @@
-/* A query that stays prepared on one connection, and returns its rows as packets. */
+/* A statement that stays prepared on one connection, and returns its rows as packets or tuples. */
 #include "binding.h"
 #include "callback.h"
 #include "short_result.h"
@@ -89,10 +89,11 @@ static int Query_init(PyObject *object, PyObject *arguments, PyObject *named) {
     if (!PyErr_Occurred()) PyErr_SetString(PyExc_ValueError, "the statement is too long");
     return -1;
   }
-  int code = sqlite3_prepare_v3(database, text, (int)size, SQLITE_PREPARE_PERSISTENT, &self->statement, NULL);
+  const char *rest = "";
+  int code = sqlite3_prepare_v3(database, text, (int)size, SQLITE_PREPARE_PERSISTENT, &self->statement, &rest);
   /* SQLite ignores an interrupt while it loads statistics, so the progress handler may have raised although this succeeded. */
-  if (code != SQLITE_OK || self->statement == NULL || PyErr_Occurred()) {
-    if (!PyErr_Occurred()) PyErr_SetString(PyExc_ValueError, code == SQLITE_OK ? "no statement" : sqlite3_errmsg(database));
+  if (code != SQLITE_OK || self->statement == NULL || *rest || PyErr_Occurred()) {
+    if (!PyErr_Occurred()) PyErr_SetString(PyExc_ValueError, code == SQLITE_OK ? "not one statement" : sqlite3_errmsg(database));
     return -1;
   }
   self->parameters = sqlite3_bind_parameter_count(self->statement);
@@ -204,28 +205,61 @@ static PyObject *Query_rows(PyObject *object, PyObject *const *given, Py_ssize_t
   return finish_run(self, &wanted, bind_all(self, given[0]));
 }
 
-/* run(arguments): take the statement's first step. Return the integer that its row begins with, None if it has no row, or
-   NotImplemented if nothing was done. The GIL is kept, so the statement must be short or call back into Python. */
-static PyObject *Query_run(PyObject *object, PyObject *arguments) {
+static PyObject *column_value(sqlite3_stmt *statement, int column, size_t *bytes) {
+  int type = sqlite3_column_type(statement, column);
+  if (type == SQLITE_INTEGER) return PyLong_FromLongLong(sqlite3_column_int64(statement, column));
+  if (type == SQLITE_FLOAT) return PyFloat_FromDouble(sqlite3_column_double(statement, column));
+  if (type == SQLITE_NULL) Py_RETURN_NONE;
+  const char *data = type == SQLITE_TEXT ? (const char *)sqlite3_column_text(statement, column) : sqlite3_column_blob(statement, column);
+  int size = sqlite3_column_bytes(statement, column);
+  *bytes += (size_t)size;
+  if (data == NULL && size) return PyErr_NoMemory();
+  return type == SQLITE_TEXT ? PyUnicode_DecodeUTF8(data, size, NULL) : PyBytes_FromStringAndSize(data, size);
+}
+
+/* Return a list of the rows, None if they exceed a limit, or NULL with an exception set. */
+static PyObject *read_tuples(sqlite3_stmt *statement, Py_ssize_t rows_max, size_t bytes_max) {
+  PyObject *rows = PyList_New(0);
+  size_t bytes = 0;
+  int code = SQLITE_DONE;
+  while (rows != NULL && (code = sqlite3_step(statement)) == SQLITE_ROW && !PyErr_Occurred()) {
+    if (PyList_Size(rows) == rows_max || bytes > bytes_max) {
+      Py_DECREF(rows);
+      Py_RETURN_NONE;
+    }
+    int columns = sqlite3_column_count(statement);
+    PyObject *row = PyTuple_New(columns);
+    for (int i = 0; row != NULL && i < columns; i++) {
+      PyObject *value = column_value(statement, i, &bytes);
+      if (value == NULL || PyTuple_SetItem(row, i, value) < 0) Py_CLEAR(row);
+    }
+    if (row == NULL || PyList_Append(rows, row) < 0) Py_CLEAR(rows);
+    Py_XDECREF(row);
+  }
+  if (code == SQLITE_DONE && !PyErr_Occurred()) return rows;
+  Py_XDECREF(rows);
+  return raise_failure(sqlite3_db_handle(statement));
+}
+
+/* tuples(arguments, rows_max, bytes_max): run the statement, and return a list of its rows. Return None if they exceed a limit,
+   and NotImplemented if nothing was done. The GIL is kept, so the statement must be short or call back into Python. */
+static PyObject *Query_tuples(PyObject *object, PyObject *const *given, Py_ssize_t number) {
   Query *self = (Query *)object;
-  if (self->busy || self->started || self->statement == NULL || PySequence_Size(arguments) != self->parameters)
-    return PyErr_Occurred() ? NULL : Py_NewRef(Py_NotImplemented);
-  sqlite3 *database = sqlite3_db_handle(self->statement);
-  if (sqlite3_mutex_try(sqlite3_db_mutex(database)) != SQLITE_OK) Py_RETURN_NOTIMPLEMENTED;
+  if (number != 3) return PyErr_Format(PyExc_TypeError, "tuples(arguments, rows_max, bytes_max)");
+  Py_ssize_t count = PySequence_Size(given[0]), rows_max = PyLong_AsSsize_t(given[1]), bytes_max = PyLong_AsSsize_t(given[2]);
+  if (PyErr_Occurred()) return NULL;
+  if (self->busy || self->started || self->statement == NULL || count != self->parameters) Py_RETURN_NOTIMPLEMENTED;
+  sqlite3_mutex *mutex = sqlite3_db_mutex(sqlite3_db_handle(self->statement));
+  if (sqlite3_mutex_try(mutex) != SQLITE_OK) Py_RETURN_NOTIMPLEMENTED;
   self->busy = 1;
-  int code = bind_all(self, arguments) ? sqlite3_step(self->statement) : SQLITE_OK;
-  PyObject *found = PyErr_Occurred()      ? NULL
-                    : code == SQLITE_OK   ? Py_NewRef(Py_NotImplemented)
-                    : code == SQLITE_DONE ? Py_NewRef(Py_None)
-                    : code == SQLITE_ROW  ? PyLong_FromLongLong(sqlite3_column_int64(self->statement, 0))
-                                          : raise_failure(database);
+  PyObject *rows = bind_all(self, given[0]) ? read_tuples(self->statement, rows_max, (size_t)bytes_max) : Py_NewRef(Py_NotImplemented);
   PyObject *problem = PyErr_GetRaisedException(); /* resetting may run functions too */
   sqlite3_reset(self->statement);
   if (self->pointers) sqlite3_clear_bindings(self->statement);
   self->pointers = self->busy = 0;
-  sqlite3_mutex_leave(sqlite3_db_mutex(database));
+  sqlite3_mutex_leave(mutex);
   PyErr_SetRaisedException(problem);
-  return found;
+  return rows;
 }
 
 /* --- Rows in pieces ------------------------------------------------------------------------------------------------- */
@@ -311,7 +345,7 @@ static PyObject *Query_stop(PyObject *object, PyObject *nothing) {
 
 static PyMethodDef Query_methods[] = {
     {"rows", (PyCFunction)(void (*)(void))Query_rows, METH_FASTCALL, "Return all rows as packets, or None if the fast path does not apply."},
-    {"run", Query_run, METH_O, "Return the first integer, None if there is no row, or NotImplemented if nothing was done."},
+    {"tuples", (PyCFunction)(void (*)(void))Query_tuples, METH_FASTCALL, "Return the rows; None: too many; NotImplemented: nothing was done."},
     {"start", Query_start, METH_O, "Start the query for `fetch`. Return False if the fast path does not apply."},
     {"fetch", (PyCFunction)(void (*)(void))Query_fetch, METH_FASTCALL, "Return the next packets, or None after the SQLite error in `problem`."},
     {"stop", Query_stop, METH_NOARGS, "Discard the remaining rows."},

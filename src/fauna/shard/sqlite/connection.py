@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from enum import IntEnum
 from functools import partial
+from operator import length_hint
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
@@ -373,7 +374,4 @@ def _set_pragmas(connection: apsw.Connection, settings: EngineSettings, cache_ki
 
 
 def has_large(params: Iterable[object]) -> bool:
-    for value in params:  # noqa: SIM110 (a generator takes three times as long, and this is asked at every write)
-        if isinstance(value, (str, bytes)) and len(value) >= LARGE_BYTES:
-            return True
-    return False
+    return max(map(length_hint, params), default=0) >= LARGE_BYTES  # it is 0 for a number

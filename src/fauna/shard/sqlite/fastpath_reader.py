@@ -1,4 +1,4 @@
-"""The fast path for queries: C runs them on one connection, from their arguments to the packets of their rows."""
+"""The fast path for short statements: C runs them on one connection without releasing the GIL, and returns packets or rows."""
 
 from __future__ import annotations
 
@@ -10,9 +10,11 @@ import apsw
 from fauna.metrics.engine_counters import SORTED, StatementStats
 from fauna.native.library import Query
 from fauna.result.packets import PacketForm, Packets
+from fauna.sqltypes import MustMove, Row
 
 PACKETS_BYTES_MAX: Final = 256 * 1024
 """The size limit of one result. A longer result is streamed."""
+_ROWS_BYTES_MAX: Final = 1 << 20
 
 
 class StatsCounter(Protocol):
@@ -51,13 +53,15 @@ class PacketReader:
     def write(self, sql: str, params: Sequence[Any]) -> bool:
         """Run a short write that returns no rows. Return False, having done nothing, if apsw must run it."""
         query = self._queries.get(sql) or self._prepared(sql)
-        return query is not None and not query.columns and query.run(params) is None
+        return query is not None and not query.columns and query.tuples(params, 0, 0) is not NotImplemented
 
-    def rowid(self, sql: str, params: Sequence[Any]) -> int | None:
-        """Return the integer that a short query finds first; None if it finds none, or apsw must run it."""
+    def rows(self, sql: str, params: Sequence[Any]) -> list[Row] | None:
+        """Return all rows of a short query, or raise MustMove. Return None, having done nothing, if apsw must run it."""
         query = self._queries.get(sql) or self._prepared(sql)
-        found = None if query is None else query.run(params)
-        return found if type(found) is int else None
+        rows = NotImplemented if query is None else query.tuples(params, self._rows_max, _ROWS_BYTES_MAX)
+        if rows is None:
+            raise MustMove
+        return None if rows is NotImplemented else rows  # type: ignore[no-any-return]
 
     def _prepared(self, sql: str) -> Query | None:
         if len(self._queries) >= self._kept_max:

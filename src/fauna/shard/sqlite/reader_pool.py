@@ -126,9 +126,13 @@ class StreamRows:
 AnyRows = MemoryRows | StreamRows
 
 
-def run_inline(handle: Handle, sql: str, params: Params, rows_max: int) -> MemoryRows:
-    """Return all rows of a short query, or raise MustMove. The caller has started the guard."""
+def run_inline(handle: Handle, sql: str, params: Params, rows_max: int, in_c: bool = False) -> MemoryRows:
+    """Return all rows of a short query, or raise MustMove. The caller has started the guard.
+
+    in_c: no other statement runs on the connection, nor can the query start one."""
     try:
+        if in_c and (found := handle.in_c.rows(sql, params)) is not None:
+            return MemoryRows(found)
         cursor = handle.execute(sql, params)
         rows: list[Row] = list(islice(cursor, _FEW_ROWS))
         if len(rows) == _FEW_ROWS:

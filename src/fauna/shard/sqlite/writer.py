@@ -10,6 +10,7 @@ import logging
 import os
 import sys
 import threading
+import time
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
@@ -39,6 +40,8 @@ from fauna.sqltypes import MustMove
 _LOG: Final = logging.getLogger(__name__)
 MOMENT_S: Final = 0.02
 """How long the event loop may wait for a lock that is held for a batch of rows."""
+_PAUSE_S: Final = 0.0001
+_PAUSES_MAX: Final = 6
 _APPLIED_INLINE_MAX: Final = 5_000
 _LARGE_CACHE_KIB: Final = 2 * 1024
 READ_LOG_NUMBER: Final = "SELECT value FROM fauna_meta WHERE key = 'commit'"
@@ -54,6 +57,18 @@ def take(lock: Any, watch: Watch | None, inline: bool) -> None:
             raise MustMove
         if watch is not None and (reason := watch.stop_reason()) is not None:
             raise reason
+
+
+def take_soon(lock: Any) -> bool:
+    """Acquire a lock whose holder probably only lacks the GIL, and return whether that has worked.
+
+    A thread that blocks gets the lock before the GIL. The running thread then blocks on it in turn, and so on at every
+    statement. One that pauses instead leaves the lock free."""
+    for _ in range(_PAUSES_MAX):
+        time.sleep(_PAUSE_S)
+        if lock.acquire(False):
+            return True
+    return False
 
 
 class ShardFile:

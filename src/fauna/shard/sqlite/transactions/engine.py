@@ -39,7 +39,7 @@ from fauna.shard.sqlite.transactions.states import State
 from fauna.shard.sqlite.transactions.transaction import Transaction
 from fauna.shard.sqlite.transactions.waits import Waits
 from fauna.shard.sqlite.wal.group_commit import CommitDependency, GroupCommit
-from fauna.shard.sqlite.writer import MOMENT_S, take
+from fauna.shard.sqlite.writer import MOMENT_S, take, take_soon
 from fauna.shard.stamp import Stamp
 from fauna.sqltypes import Ticket
 from fauna.ticket import OneShot
@@ -128,7 +128,8 @@ class Engine:
         return snapshot
 
     def take_latch(self, watch: Watch | None, inline: bool) -> None:
-        take(self.latch, watch, inline)
+        if inline or not take_soon(self.latch):
+            take(self.latch, watch, inline)
 
     def unapplied(self, shard: ShardParts) -> list[Changes]:
         """Return the changes that a shard's image has beyond its file, in an order in which they apply."""

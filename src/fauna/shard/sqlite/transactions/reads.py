@@ -33,7 +33,7 @@ from fauna.shard.sqlite.transactions.image import Image
 from fauna.shard.sqlite.transactions.locks import Table
 from fauna.shard.sqlite.transactions.snapshots import Snapshot
 from fauna.shard.sqlite.transactions.views import View, Views
-from fauna.shard.sqlite.writer import take
+from fauna.shard.sqlite.writer import take, take_soon
 from fauna.shard.statement_thread import this_thread
 from fauna.sqltypes import MustMove
 
@@ -81,7 +81,7 @@ class Reads:
         self, statement: Planned, params: Params, reader: TransactionParts | None, snapshot: Snapshot | None, watch: Watch | None,
         inline: bool,
     ) -> AnyRows:  # fmt: skip
-        if (inline or statement.is_pure) and self._enter_image(statement, params, reader, snapshot):
+        if (inline or statement.is_pure) and self._enter_image(statement, params, reader, snapshot, not inline):
             try:
                 rows = self.in_image(statement.sql, params, watch, inline)
             finally:
@@ -101,9 +101,9 @@ class Reads:
         handle.guard.start(watch, inline=True)
         try:
             return (
-                run_inline(handle, sql, params, self._rows_max)
+                run_inline(handle, sql, params, self._rows_max, saved is None)
                 if inline
-                else briefly(handle, run_inline, handle, sql, params, self._rows_max)
+                else briefly(handle, run_inline, handle, sql, params, self._rows_max, saved is None)
             )
         finally:
             if saved is not None:
@@ -166,11 +166,12 @@ class Reads:
     # -- the image
 
     def _enter_image(
-        self, statement: Planned, params: Params, reader: TransactionParts | None, snapshot: Snapshot | None
-    ) -> bool:
-        """Take the latch, if it is free and the image has what the query must see."""
+        self, statement: Planned, params: Params, reader: TransactionParts | None, snapshot: Snapshot | None,
+        may_pause: bool = False,
+    ) -> bool:  # fmt: skip
+        """Take the latch, if it is free or soon will be, and the image has what the query must see."""
         image, latch = self._image, self._latch
-        if statement.calls or statement.reads_past or not latch.acquire(False):
+        if statement.calls or statement.reads_past or not (latch.acquire(False) or may_pause and take_soon(latch)):
             return False
         fits = False
         try:

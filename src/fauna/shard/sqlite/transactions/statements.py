@@ -294,24 +294,20 @@ class Statements:
             if image.depth:
                 return None
             handle.guard.start(transaction.watch, inline=inline)
-            rowid = handle.in_c.rowid(find, params)
-            if rowid is None:
+            rowids = handle.in_c.rows(find, params)
+            if not rowids:
                 return None
             table = image.tables.get(name) or image.table(name)
             if table.shape.secondary and (search := statement.searches()[0]).is_secondary:
                 self._lock_index_key(search, params, shared)
             with self._mutex:
-                transaction.lock_rows(table, (rowid,), shared=shared)
+                transaction.lock_rows(table, rowids[0], shared=shared)
             if transaction.stale is not None:
-                transaction.stale.refreshed.add((name, rowid))
+                transaction.stale.refreshed.add((name, rowids[0][0]))
             found: Packets | list[Row] | None
-            found = (
-                handle.execute(statement.sql, params).fetchall()  # type: ignore[assignment]
-                if form is None
-                else handle.in_c.packets(statement.sql, params, form)
-            )
+            found = handle.in_c.rows(statement.sql, params) if form is None else handle.in_c.packets(statement.sql, params, form)
             return found
-        except apsw.Error, EngineError:
+        except apsw.Error, EngineError, MustMove:
             return None
         except SqlError as problem:
             if transaction.wait is None and problem.errno not in (*STOPPED, 1205, 1213):
