@@ -155,6 +155,8 @@ class Statements:
             f"{column} {pick(('', 'NOT '))}IN ({one}, {other})", f"{column} {pick(('', 'NOT '))}BETWEEN {one} AND {other}",
             f"COALESCE({column}, {one}) = {other}", f"{pick(own)}.s LIKE 'a%'", f"{pick(own)}.n % 2 = 1", f"{column} IS NULL",
             f"{pick(own)}.dt < NOW() - INTERVAL 1 DAY", f"LENGTH({column}) = 1", f"CRC32({column}) % 2", f"{column} IN ({one})",
+            f"{column} = {pick(('UNHEX(HEX({}))', 'TRIM({})', 'LEFT({}, 1)', 'REPLACE({}, 1, 2)', 'MD5({})')).format(one)}",
+            f"{pick(own)}.dt < {pick(('FROM_UNIXTIME(UNIX_TIMESTAMP() - 5)', 'TIMESTAMPADD(DAY, -1, NOW())'))}",
         ))  # fmt: skip
 
     def where(self, own: Sequence[str], outer: Sequence[str], depth: int) -> str:

@@ -80,6 +80,7 @@ NARROW = {
     "SELECT * FROM c WHERE s = 'x' COLLATE utf8mb4_bin": "c s?",
     "SELECT * FROM a WHERE id IN (1, 2) OR n IS NULL": "a id? n?",
     "SELECT * FROM a WHERE s LIKE 'x%' AND dt < NOW() - INTERVAL 1 DAY AND CRC32(n) = 1": "a s? dt?",
+    "SELECT * FROM a WHERE sx = UNHEX(REPLACE('0-1', '-', '')) AND s = MD5('x') AND n > UNIX_TIMESTAMP()": "a sx? s? n?",
     "SELECT * FROM v WHERE id = 1": "a id= unique n?",
     "SELECT * FROM sums WHERE cart = 1": "line cart=",
     "SELECT * FROM person WHERE mail = 'x'": "person mail?",

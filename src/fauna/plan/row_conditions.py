@@ -28,6 +28,8 @@ _OF_ARGUMENTS: Final = (
 _CLOCKS: Final = frozenset({"f_now", "f_curdate", "f_utc_timestamp", "f_utc_date"})
 _FUNCTIONS: Final = _CLOCKS | {
     "number_bound", "instant_bound", "like_bound", "text_bound_", "substr", "tsl", "declared_key", "refer_", "f_lower", "f_upper",
+    "encode_", "f_hex", "f_unhex", "f_from_base64", "f_uuid_to_bin", "f_inet_aton", "f_inet6_aton", "f_md5", "f_sha1", "f_sha2",
+    "f_replace", "f_trim", "f_left", "f_right",
 }  # fmt: skip
 _DATE_STEPS: Final = frozenset({"f_date_add", "f_date_sub", "f_adddate", "f_subdate"})
 
@@ -77,6 +79,12 @@ def _is_of_arguments(node: Op) -> bool:
     match node.operation:
         case o.CallbackFunction(name) if name in _DATE_STEPS:  # modes decide which other dates are valid, and round fractions
             return _is_clock(node.args[0]) and node.args[1].type.kind in INTEGERS
+        case o.CallbackFunction("f_timestampadd"):
+            return _is_clock(node.args[-1]) and node.args[-2].type.kind in INTEGERS
+        case o.CallbackFunction("f_unix_timestamp"):
+            return all(isinstance(arg, SessionValue) or _is_clock(arg) for arg in node.args)
+        case o.CallbackFunction("f_from_unixtime"):
+            return node.args[0].type.kind in INTEGERS and node.type.kind not in CHARS
         case o.CallbackFunction(name):
             return name in _FUNCTIONS
         case o.Native(name):

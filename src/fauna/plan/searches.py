@@ -22,6 +22,7 @@ from fauna.plan.row_conditions import Term, as_equality, columns_in, compared, i
 from fauna.plan.search_bounds import End, bound_of, end_of
 from fauna.plan.side_queries import SideQueries
 from fauna.plan.table_references import Analysis, NotUnderstood, Reference
+from fauna.plan.visited_rows import visits_of
 from fauna.shard.searches import PROBED_KEYS_MAX, Order, Probe, Search, SideQuery
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE
 
@@ -54,8 +55,12 @@ def searches_of(dialect: Dialect, statement: s.Statement, emitted: Emitted) -> t
     understood: set[int] = set()
     if emitted.references:
         try:
-            analysis = Analysis(_as_query(statement), is_pure=emitted.is_pure)
-            found = _searches(analysis, SideQueries(dialect, emitted.sources))
+            query, side = _as_query(statement), SideQueries(dialect, emitted.sources)
+            analysis = Analysis(query, is_pure=emitted.is_pure)
+            found = _searches(analysis, side)
+            if len(found) == 1 and isinstance(query, BoundSelect) and query.where and query.source is emitted.references[0]:
+                unique = found[0].columns if found[0].is_unique else ()
+                found = [replace(found[0], visits=cache(partial(visits_of, analysis.references[0], query.where, unique, side)))]
             understood = {id(each.source) for each in analysis.references}
         except NotUnderstood, RecursionError:
             pass

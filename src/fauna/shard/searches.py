@@ -75,6 +75,14 @@ class Order:
 
 
 @dataclass(frozen=True, slots=True)
+class Visits:
+    """Rows that InnoDB locks although the statement rejects them.  scans: the one rowid of `query` stands for a whole table."""
+
+    query: SideQuery
+    scans: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Search:
     """The rows that one reference to a table can read. A row matches if it passes all of the parts that are given.
 
@@ -90,6 +98,7 @@ class Search:
     is_indexed  InnoDB would look the rows up by whole unique keys or in a secondary index, instead of scanning them
     virtual_key  for the lookup of a unique key with a VIRTUAL column: its index, and the parameters with its values
     orders     in a statement's first search: returns alternatives for that and as many of the following ones as they have
+    visits     in a statement's only search: returns the rows to lock if it finds none
     """
 
     table: str
@@ -105,6 +114,7 @@ class Search:
     is_indexed: bool = False
     virtual_key: tuple[str, tuple[int, ...]] | None = None
     orders: Callable[[], Sequence[Order]] | None = None
+    visits: Callable[[], Visits | None] | None = None
 
 
 def key_prefix(value: Stored, length: int) -> Stored:

@@ -252,3 +252,52 @@ def test_a_queue_with_a_join_starts_at_its_jobs(sharded_story):
     """)
     claim = "SELECT * FROM job JOIN owner o ON o.id = job.owner WHERE state = 0 ORDER BY job.id LIMIT 1 FOR UPDATE SKIP LOCKED"
     assert not any("filesort" in str(row[-1]) for row in sharded_story.rows("root", f"EXPLAIN {claim}"))
+
+
+@pytest.mark.parametrize("level", ["READ-COMMITTED", "REPEATABLE-READ"])
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "UPDATE stock SET n = 2 WHERE id = 8 AND n = 1",
+        "UPDATE stock SET n = 2 WHERE id = 8 AND n = 1 LIMIT 1",
+        "DELETE FROM stock WHERE id IN (7, 8) AND n = 1",
+        "SELECT id FROM stock WHERE g = 0 AND n = 1 FOR UPDATE",
+    ],
+)
+def test_a_statement_waits_for_the_holder_of_a_row_that_it_would_reject(stocked, level, statement):
+    stocked.tell(f"""
+        ann: ROLLBACK
+        ann: BEGIN
+        ann: SELECT n FROM stock WHERE id = 9 FOR UPDATE
+        bob: SET @@tx_isolation = '{level}'
+        bob: {statement}
+        ann: SELECT n FROM stock WHERE id = 8 FOR UPDATE
+        bob: SET @@tx_isolation = '{level}'
+        bob: {statement} => 1205
+    """)
+
+
+@pytest.mark.parametrize("condition", ["n = 7", "g = 1 AND n = 7", "n > 6 AND n < 9 LIMIT 1"])
+def test_two_checks_for_a_missing_row_take_turns_if_they_reject_a_row(stocked, condition):
+    stocked.tell(f"""
+        ann: ROLLBACK
+        ann: BEGIN
+        ann: SELECT id FROM stock WHERE {condition} FOR UPDATE => []
+        bob: BEGIN
+        bob: SELECT id FROM stock WHERE {condition} FOR UPDATE => 1205
+        bob: ROLLBACK
+    """)
+
+
+@pytest.mark.parametrize(("before", "is_free"), [("DO 1", True), ("UPDATE stock SET n = 1 WHERE id = 2", False)])
+def test_only_a_rollback_to_the_start_frees_locks(stocked, before, is_free):
+    stocked.tell(f"""
+        ann: ROLLBACK
+        ann: BEGIN
+        ann: {before}
+        ann: SAVEPOINT s
+        ann: UPDATE stock SET n = 1 WHERE g = 1
+        ann: ROLLBACK TO s
+        bob: UPDATE stock SET n = NULL WHERE id = 1{"" if is_free else " => 1205"}
+        ann: ROLLBACK
+    """)

@@ -176,6 +176,26 @@ class Statements:
                     break
         return best.searches
 
+    def _lock_visited(self, searches: Sequence[Search], params: Params, *, shared: bool, is_empty: bool, writes: bool) -> None:
+        """Lock the rows that a statement has rejected, if its result `is_empty`: a holder may be about to make one match.
+
+        At READ COMMITTED these are only rows that an index finds, and a write only waits for them. A statement whose result is
+        unknown waits for the row of its unique key."""
+        transaction = self.branch
+        if not searches or (search := searches[0]).visits is None:
+            return
+        table = self._image.table(search.table)
+        keeps = is_empty and (not transaction.reads_latest or search.is_indexed and not writes)
+        is_shared = len(table.users) > (transaction in table.users)
+        is_awaited = search.is_unique or is_empty and search.is_indexed
+        if not (keeps and not transaction.is_alone or is_shared and is_awaited):
+            return
+        visits = search.visits()
+        if visits is not None and (not visits.scans or keeps and not transaction.is_alone):
+            rowids = [row[0] for row in self._side(visits.query.sql, visits.query.params(params)) or ()]
+            with self._mutex:
+                (transaction.lock_found if keeps else transaction.await_rows)(table, rowids, shared=shared)
+
     def _lock_index_key(self, search: Search, params: Params, shared: bool) -> None:
         """Lock the value of a secondary unique key by which a row has been found."""
         table = self._image.table(search.table)
@@ -266,7 +286,10 @@ class Statements:
             if not (by_key and is_brief and self._lock_few(matches[0], shared, refreshes, False)):
                 self._lock_searches(searches, params, shared=shared or not matches)
                 if is_brief:
-                    matches = [each for each in matches if self._lock_few(each, shared, refreshes, inline) is None]
+                    counts = [self._lock_few(each, shared, refreshes, inline) for each in matches]
+                    matches = [each for each, count in zip(matches, counts, strict=True) if count is None]
+                    if match is not None and not match.chosen and counts in ([], [0]):
+                        self._lock_visited(searches, params, shared=shared or not counts, is_empty=bool(counts), writes=False)
             else:
                 matches = []
             if is_brief and not matches and (rows := self._reads.in_image(statement.sql, params, transaction.watch, inline)):
@@ -435,7 +458,8 @@ class Statements:
             if renumbers and capture.rows:
                 image.renumber(capture)
             written = Written(changed, connection.last_insert_rowid(), rows)
-            if searches and not (capture.rows or capture.matched or len(changes) > mark):
+            if reads is not None and not (capture.rows or capture.matched or len(changes) > mark):
+                self._lock_visited(reads.searches(), params, shared=False, is_empty=True, writes=True)
                 self._lock_searches(searches, params, shared=False)
             elif searches and searches[0].is_secondary:
                 self._lock_index_key(searches[0], params, False)

@@ -46,6 +46,7 @@ _INLINE_ROWS_MAX: Final = 500  # of a transaction that ends on the event loop
 _INLINE_BYTES_MAX: Final = 1 << 20
 _COURTESY_S: Final = 1.0  # how long a transaction lets waiting DDL go first
 _UNPLANNED: Final = sys.maxsize
+_BEFORE_ALL: Final = -1  # a savepoint before the first read or lock; as in InnoDB, a rollback to it frees all locks
 _DEADLOCK: Final = 1213
 
 _RowLocks = tuple[tuple[Footprint, list[Hashable], bool], ...]
@@ -254,14 +255,22 @@ class Transaction:
     def savepoint(self, name: str) -> None:
         if self.state is not OPEN:
             raise has_ended()
-        self._savepoints[name] = len(self.changes)
+        is_first = not self.footprints and self.snapshot is None and not self._marks
+        self._savepoints[name] = _BEFORE_ALL if is_first else len(self.changes)
 
     def rollback_to(self, name: str) -> None:
         if self.state is not OPEN:
             raise has_ended()
         if name not in self._savepoints:
             raise error("SAVEPOINT_DOES_NOT_EXIST", name)
-        self.undo(self._savepoints[name])
+        self.undo(max(self._savepoints[name], 0))
+        if self._savepoints[name] == _BEFORE_ALL:
+            if self.stale is not None:
+                self.stale.refreshed.clear()
+            with self.engine.mutex:
+                self._kept = 0
+                self._drop_searches()
+                self._unlock_rows()
 
     def release(self, name: str) -> None:
         self._savepoints.pop(name, None)
@@ -347,10 +356,13 @@ class Transaction:
 
     def _give_way(self) -> None:
         if self.wait is not None and self.wait.gives_way and self.is_alone and not self.has_written:
-            for mine in self.footprints.values():
-                mine.rows, mine.shares, mine.is_whole, mine.wanted = {}, set(), False, None
-                mine.entries.clear()
-            self.engine.waits.serve(self)
+            self._unlock_rows()
+
+    def _unlock_rows(self) -> None:
+        for mine in self.footprints.values():
+            mine.rows, mine.shares, mine.is_whole, mine.wanted = {}, set(), False, None
+            mine.entries.clear()
+        self.engine.waits.serve(self)
 
     def _drop_searches(self) -> None:
         searches = self._searches
@@ -393,6 +405,13 @@ class Transaction:
                 mine.shares.add(key)
             elif key not in mine.shares:
                 mine.keep(all_rows(), [])
+
+    def await_rows(self, table: Table, keys: Sequence[Hashable], *, shared: bool) -> None:
+        """Wait until these rows could be locked."""
+        mine = self.footprints.get(table) or self._enter(table, shared=shared)
+        for key in keys:
+            if holders := [each.owner for each in table.others(self) if each is not mine and each.holds(key, shared=shared)]:
+                self.wait_for(Blocked(table, holders, key, shared).without_turn())
 
     def share_key(self, table: Table, rowid: int, columns: tuple[str, ...], *, waits_in_turn: bool = True) -> None:
         """Share-lock a row that a check has found by these columns; only its entry, if they are a secondary unique key."""
