@@ -75,6 +75,8 @@ def update_statistics(session: State) -> None:
     current, statistics = session.transactions.current, session.instance.statistics
     if not statistics.is_behind() or session.transactions.within or current is not None and current.written:
         return
+    if session.storage.engine.has_large_changes:  # the samples would wait for their commit
+        return
     if session.statement.inline:
         raise MustMove
     statistics.catch_up()

@@ -131,6 +131,11 @@ class ShardFile:
 
     # -- following the log
 
+    @property
+    def is_far_behind(self) -> bool:
+        """Return whether the next commit to apply, or a later one, is large."""
+        return any(commit.changes.is_large for commit in list(self.backlog))
+
     def catch_up(self, position: int = sys.maxsize, *, watch: Watch | None = None, inline: bool = False) -> None:
         """Apply the visible commits up to a position."""
         if self.backlog and self._holder != threading.get_ident():

@@ -139,8 +139,8 @@ class Engine:
 
     @property
     def has_large_changes(self) -> bool:
-        """Return whether a rebase would take long."""
-        return any(each.changes.is_large for each in list(self.open))
+        """Return whether a rebase would take long, or would wait for a file that applies a large commit."""
+        return any(each.changes.is_large for each in list(self.open)) or any(shard.file.is_far_behind for shard in self.shards)
 
     def check_writable(self) -> None:
         self.group.check()
@@ -196,6 +196,7 @@ class Engine:
                 shard.is_image_old = True
                 with suppress(FaunaError):
                     shard.file.catch_up(commit.position)
+            self._has_work.set()
         return ticket
 
     def _log_later(self, commit: Commit, answer: OneShot, failed: Callable[[], None]) -> bool:

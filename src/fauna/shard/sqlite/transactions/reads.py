@@ -153,6 +153,8 @@ class Reads:
         self, statement: Planned, params: Params, form: PacketForm, reader: TransactionParts | None, snapshot: Snapshot | None,
         watch: Watch | None,
     ) -> PacketStream | None:  # fmt: skip
+        if self._shard.file.is_far_behind:  # `query` answers a short one from the image
+            return None
         handle, release, _ = self._source(statement.tables, reader, snapshot, watch, False)
         stream = None
         try:

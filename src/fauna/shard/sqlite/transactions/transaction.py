@@ -550,9 +550,14 @@ class Transaction:
             return
         with engine.latch:
             is_long = len(changes) - mark > max(ROWS_IN_MEMORY, mark)  # then redoing the rest is cheaper
-            for chunk in changes.chunks(mark, backward=True):
-                for shard in {change[0].shard for change in chunk} if len(engine.shards) > 1 else engine.shards:
-                    shard.image.drop() if is_long else shard.image.undo(chunk, forced=forced)
+            listed = None
+            if is_long:  # only the tables that are not locked whole need their changes read
+                listed = frozenset([table for table, mine in self.footprints.items() if not mine.is_whole])
+                for shard in engine.shards:
+                    shard.image.drop()
+            for chunk in changes.chunks(mark, backward=True, of=listed):
+                for shard in () if is_long else {change[0].shard for change in chunk}:
+                    shard.image.undo(chunk, forced=forced)
                 with engine.mutex:
                     for change in chunk:
                         if (mine := self.footprints.get(change[0])) is not None:
