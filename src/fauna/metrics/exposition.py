@@ -8,8 +8,7 @@ import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final, NamedTuple
 
-from fauna.metrics.latency import count_below
-from fauna.native.library import Histogram
+from fauna.metrics.latency import Latencies, count_below
 from fauna.settings import VERSION
 
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
@@ -49,7 +48,7 @@ def _samples(value: float | Mapping[str, float], label: str) -> list[Sample]:
     return [Sample(value)]
 
 
-def histogram(name: str, about: str, values: Mapping[str, Histogram], label: str) -> Metric:
+def histogram(name: str, about: str, values: Mapping[str, Latencies], label: str) -> Metric:
     """Return a histogram of durations. `_seconds` is appended to its name."""
     samples: list[Sample] = []
     for value, latencies in values.items():

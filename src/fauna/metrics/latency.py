@@ -1,14 +1,21 @@
-"""Latency histograms. `Histogram` counts durations in logarithmic buckets: four for each power of two, from 1 µs to 19 hours."""
+"""Latency histograms, with logarithmic buckets: four for each power of two, from 1 µs to 19 hours."""
 
 from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Sequence
 from itertools import accumulate
-from typing import Final
+from typing import Final, Protocol
 
 BUCKETS: Final = 140
 _UNKNOWN_US: Final = 1 << 62
+
+
+class Latencies(Protocol):
+    """The counters of a histogram, which `native/histogram.c` keeps."""
+
+    buckets: list[int]
+    total_us: int
 
 
 def start_of(bucket: int) -> int:

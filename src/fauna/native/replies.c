@@ -58,7 +58,7 @@ static PyObject *ok_packet(PyObject *module, PyObject *const *given, Py_ssize_t 
   return packet;
 }
 
-/* result_set(head, rows, deprecate_eof, first, count, status, warnings): the definitions in `head`, the `count` packets in `rows`
+/* result_set(head, deprecate_eof, first, rows, count, status, warnings): the definitions in `head`, the `count` packets in `rows`
    whose first has the sequence id `first`, and the EOF packets. */
 static PyObject *result_set(PyObject *module, PyObject *const *given, Py_ssize_t count) {
   (void)module;
@@ -67,8 +67,8 @@ static PyObject *result_set(PyObject *module, PyObject *const *given, Py_ssize_t
   char *head, *rows;
   Py_ssize_t head_size, rows_size;
   if (count != 2 + NUMBERS) return PyErr_Format(PyExc_TypeError, "result_set takes seven arguments");
-  if (PyBytes_AsStringAndSize(given[0], &head, &head_size) < 0 || PyBytes_AsStringAndSize(given[1], &rows, &rows_size) < 0 ||
-      !read_numbers(given + 2, n, NUMBERS))
+  if (PyBytes_AsStringAndSize(given[0], &head, &head_size) < 0 || PyBytes_AsStringAndSize(given[3], &rows, &rows_size) < 0 ||
+      !read_numbers(given + 1, n, COUNT) || !read_numbers(given + 4, n + COUNT, NUMBERS - COUNT))
     return NULL;
   PyObject *all = PyBytes_FromStringAndSize(NULL, head_size + rows_size + (n[DEPRECATES] ? HEADER_BYTES + 7 : 2 * (HEADER_BYTES + 5)));
   if (all == NULL) return NULL;

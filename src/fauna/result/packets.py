@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any, Protocol
 
-from fauna.native.library import result_set
 from fauna.sqltypes import ResultColumn
 
 
@@ -14,21 +14,16 @@ class PacketForm:
     format    a `fauna.native` `Format`
     sequence  the sequence id of the first row's packet
     sort      a `Sort`, or None to keep the order in which rows are read
-    head      the packets of the column definitions
+    whole     returns the result set for encoded rows, their number, the status flags and the number of warnings
     """
 
-    __slots__ = ("deprecate_eof", "format", "head", "sequence", "sort")
+    __slots__ = ("format", "sequence", "sort", "whole")
 
-    def __init__(self, format: Any, sequence: int, head: bytes = b"", deprecate_eof: bool = False) -> None:
+    def __init__(self, format: Any, sequence: int, whole: Any = None) -> None:
         self.format = format
         self.sequence = sequence
-        self.head = head
-        self.deprecate_eof = deprecate_eof
         self.sort: Any = None
-
-    def whole(self, rows: bytes, count: int, status: int, warnings: int) -> bytes:
-        """Return the result set that has these rows."""
-        return result_set(self.head, rows, self.deprecate_eof, self.sequence, count, status, warnings)
+        self.whole: Callable[[bytes, int, int, int], bytes] = whole
 
 
 class Replies(Protocol):

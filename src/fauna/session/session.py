@@ -216,6 +216,14 @@ class Session(State):
         self.watch.stats = None
         self.untimed = running
 
+    def timed(self, errno: int) -> None:
+        """Note that the front end has sent the last statement's result, or the error `errno` in its place."""
+        statement = self.untimed
+        if statement is not None:
+            self.untimed = None
+            statement.errno = statement.errno or errno
+            statement_timing.record(self, statement)
+
     def attachments_left(self, *, committed: bool) -> None:
         done = PREPARED if self.transactions.is_xa else DONE
         hooks.left(self, done if committed else ROLLED_BACK)

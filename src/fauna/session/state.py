@@ -38,7 +38,6 @@ from fauna.session.remote.stamped_commits import StampedCommits
 from fauna.session.routines.cache import RoutineCache
 from fauna.session.sequences import SessionSequences
 from fauna.session.statement import Params, Statement
-from fauna.session.status import statement_timing
 from fauna.session.status.digests import Digests
 from fauna.session.status.session_counters import StatusCounters
 from fauna.session.system_tables import SYSTEM_SCHEMAS
@@ -435,14 +434,6 @@ class State:
     def variable(self, name: str) -> object:
         return self.variables.get(name)
 
-    def timed(self, errno: int) -> None:
-        """Note that the front end has sent the last statement's result, or the error `errno` in its place."""
-        statement = self.untimed
-        if statement is not None:
-            self.untimed = None
-            statement.errno = statement.errno or errno
-            statement_timing.record(self, statement)
-
     def done(self, *, affected: int = 0, insert_id: int = 0, info: str = "") -> Result:
         """Return an OK result for a statement without a plan."""
         self.diagnostics.row_count = affected
@@ -450,6 +441,10 @@ class State:
         return result.after(affected, insert_id, info) if affected or insert_id or info else result
 
     # ── methods that Session implements ──
+
+    def timed(self, errno: int) -> None:
+        """Note that the front end has sent the last statement's result, or the error `errno` in its place."""
+        raise NotImplementedError
 
     def stored_function(self, schema: str, name: str, text: str, signature: str, values: tuple[Any, ...]) -> Stored:
         """Return the value of a stored function; see `SessionCalls`."""

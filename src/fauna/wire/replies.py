@@ -6,6 +6,7 @@ https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_basic_response_p
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from itertools import chain, islice
 from operator import call, length_hint
 from struct import Struct
@@ -13,7 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna.bounded_cache import BoundedCache
 from fauna.errors import SqlError
-from fauna.native.library import ok_packet
+from fauna.native.library import ok_packet, result_set
 from fauna.result import Result
 from fauna.result.packets import PacketForm
 from fauna.session.charset import BINARY, UTF8MB4, Charset, charset_of_collation, collation_id
@@ -319,7 +320,9 @@ class ResultFormat:
     def form(self, sequence: int, deprecate_eof: bool) -> PacketForm:
         """Return the encoding of a result that begins at `sequence`."""
         first_row = sequence + len(self.columns) + (1 if deprecate_eof else 2)
-        return PacketForm(self.in_c or self.native(), first_row, self.head(sequence), deprecate_eof)
+        return PacketForm(
+            self.in_c or self.native(), first_row, partial(result_set, self.head(sequence), deprecate_eof, first_row)
+        )
 
     def native(self) -> Format:
         """Return the format of the C row encoder."""
