@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import random
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 
 import pytest
 
+from fauna.shard.sqlite.transactions.changes import ROWS_IN_MEMORY
 from fauna.sqltypes import MustMove, MustWait
 from tests.generators.interleavings import answer, database, spilling
 from tests.unit.session.concurrent_tables import ELSEWHERE, assert_intact, create, script
@@ -157,3 +160,34 @@ def test_no_kind_of_change_makes_other_writers_wait(pair, sql):
     script(first, "COMMIT")
     assert script(second, ELSEWHERE, "SELECT SUM(n) FROM t") == [(24_000,)]
     assert_intact(first)
+
+
+def test_others_go_on_while_the_file_applies_a_large_commit(monkeypatch):
+    with database(1, 2) as (large, other), ThreadPoolExecutor(2) as threads:
+        script(large, "CREATE TABLE big (id INT PRIMARY KEY)", "CREATE TABLE small (id INT PRIMARY KEY, n INT)")
+        script(other, "INSERT INTO small VALUES (1, 0)")
+        script(large, "BEGIN", f"INSERT INTO big SELECT seq FROM seq_0_to_{ROWS_IN_MEMORY}")
+        shard, applying, may_end = large.storage.shards[0], threading.Event(), threading.Event()
+        shard.file.catch_up()
+        commit_file = shard.file._commit
+
+        def held_up():
+            applying.set()
+            may_end.wait()
+            commit_file()
+
+        def others():
+            shard.renew_image()  # as new statistics do
+            script(other, "UPDATE small SET n = n + 1 WHERE n >= 0", "INSERT INTO small VALUES (2, 5)")
+            return answer(other, "SELECT SUM(n) FROM small")
+
+        monkeypatch.setattr(shard.file, "_commit", held_up)
+        committed = threads.submit(script, large, "COMMIT")
+        try:
+            assert applying.wait(60)
+            found = threads.submit(others).result(60)
+            assert not committed.done()
+        finally:
+            may_end.set()
+        committed.result()
+        assert found == answer(other, "SELECT CAST(6 AS DECIMAL)")

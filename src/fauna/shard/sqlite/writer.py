@@ -76,6 +76,7 @@ class ShardFile:
 
     backlog      the visible commits that it lacks
     applied      the position of the last commit that it has; log_number: the number of the last one from the log
+    last_large   the position of the latest large commit that it has, or must get
     height       that of its last block
     commits      counts the exclusive transactions that have changed it
     version, committing, generation   tell the read connections, also those in C, when their state is outdated
@@ -97,7 +98,7 @@ class ShardFile:
         self.lock, self.showing = threading.Lock(), threading.Lock()
         self._holder = 0  # the thread that has the lock for the engine's own work
         self.backlog: deque[Any] = deque()
-        self.applied = self.commits = self.version = self.promised = 0
+        self.applied = self.last_large = self.commits = self.version = self.promised = 0
         self.room = checkpointer.room
         self.log_number = int(self._connection.execute(READ_LOG_NUMBER).get or 0)
         self.height = sealer.height if sealer is not None else 0
@@ -133,8 +134,8 @@ class ShardFile:
 
     @property
     def is_far_behind(self) -> bool:
-        """Return whether the next commit to apply, or a later one, is large."""
-        return any(commit.changes.is_large for commit in list(self.backlog))
+        """Return whether it lacks a large commit."""
+        return self.applied < self.last_large
 
     def catch_up(self, position: int = sys.maxsize, *, watch: Watch | None = None, inline: bool = False) -> None:
         """Apply the visible commits up to a position."""

@@ -328,6 +328,8 @@ class Engine:
         commit.position = position = self.position + 1
         for shard in commit.entries:
             shard.file.backlog.append(commit)
+            if commit.changes.is_large:
+                shard.file.last_large = position
         transaction, is_remembered = commit.transaction, bool(self.snapshots)
         for table in commit.tables:
             table.last_commit = position
