@@ -30,6 +30,11 @@ class Statistics(Protocol):
 
     Tables are given by their physical names.  Only `publish` writes the shard's file."""
 
+    @property
+    def uncounted_commits(self) -> int:
+        """The number of commits whose rows `changed_rows` leaves out: those of DDL, and on a follower."""
+        ...
+
     def changed_rows(self) -> dict[str, int]:
         """Estimate how many rows of each table have changed since the last call."""
         ...

@@ -57,13 +57,17 @@ class _Measured:
     changed: int = 0
     due_s: float = 0.0
 
+    @property
+    def is_outdated(self) -> bool:
+        return self.changed * _CHANGED_SHARE > max(_rows(self.statistics), LARGE_ROWS)
+
 
 @dataclass(slots=True)
 class _ShardState:
     """The gatherer's state for one shard.
 
     position                 the shard's position when its changes were last read
-    swept_position, swept_s  the position and time of the latest pass over all tables
+    swept_at, swept_s        its `uncounted_commits` and the time at the latest pass over all tables
     tables                   the tables of `catalog`, by physical name
     waiting                  the tables still to be examined
     postponed                the changed tables that wait for `_Measured.due_s`
@@ -71,7 +75,7 @@ class _ShardState:
     """
 
     position: int = 0
-    swept_position: int = 0
+    swept_at: int = 0
     swept_s: float = 0.0
     catalog: Catalog | None = None
     tables: dict[str, Table] = field(default_factory=dict)
@@ -140,19 +144,21 @@ class StatisticsGatherer:
                     _LOG.debug("Statistics of shard %d were not updated: %s", shard.number, problem)
 
     def _refresh(self, shard: ChainedShard, state: _ShardState, catalog: Catalog, lock_wait_s: float) -> None:
-        position, now_s = shard.position, time.monotonic()
-        changed = shard.statistics.changed_rows() if position != state.position else {}
-        state.position = position
-        for name, count in changed.items():
-            if name in state.measured:
-                state.measured[name].changed += count
+        uncounted, now_s = shard.statistics.uncounted_commits, time.monotonic()
+        before, state.position = state.position, shard.position
+        changed = shard.statistics.changed_rows() if state.position != before else {}
+        for name, count in list(changed.items()):
+            if (measured := state.measured.get(name)) is not None:
+                measured.changed += count
+                if not measured.is_outdated:
+                    del changed[name]
         if not state.waiting:
             if catalog is not state.catalog:
                 state.catalog, state.tables = catalog, {table.physical: table for table in catalog.tables()}
                 state.measured = {name: each for name, each in state.measured.items() if name in state.tables}
                 changed |= {name: 0 for name, table in state.tables.items() if not _is_measured(state, table)}
-            if position != state.swept_position and now_s >= state.swept_s + _SWEEP_S * len(state.tables):
-                state.swept_position, state.swept_s, changed = position, now_s, dict.fromkeys(state.tables, 0)
+            if uncounted != state.swept_at and now_s >= state.swept_s + _SWEEP_S * len(state.tables):
+                state.swept_at, state.swept_s, changed = uncounted, now_s, dict.fromkeys(state.tables, 0)
             due = {name for name in state.postponed if name not in state.measured or state.measured[name].due_s <= now_s}
             state.postponed -= due
             state.waiting.extend([state.tables[name] for name in changed | dict.fromkeys(due) if name in state.tables])
@@ -167,7 +173,7 @@ class StatisticsGatherer:
         extent, indexes = shard.statistics.extent(name), table.indexes
         if before is not None and before.indexes == indexes:
             grown = abs(extent - before.extent) * _CHANGED_SHARE > max(before.extent, LARGE_ROWS)
-            if not grown and before.changed * _CHANGED_SHARE <= max(_rows(before.statistics), LARGE_ROWS):
+            if not grown and not before.is_outdated:
                 return
             if not grown and time.monotonic() < before.due_s:
                 state.postponed.add(name)

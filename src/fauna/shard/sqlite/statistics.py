@@ -41,6 +41,11 @@ class SqliteStatistics:
     def __init__(self, shard: ShardParts) -> None:
         self._shard = shard
 
+    @property
+    def uncounted_commits(self) -> int:
+        commits: int = self._shard.file.commits
+        return commits
+
     def changed_rows(self) -> dict[str, int]:
         counts = {}
         for table in list(self._shard.tables.values()):

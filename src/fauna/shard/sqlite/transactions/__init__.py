@@ -9,7 +9,7 @@ One timeline, at REPEATABLE READ. The table has no row for room 7.
     A: COMMIT                               A's changes are sealed in a block and appended to the commit log
                                             the log is synced: the commit is visible, A's locks are free, and A is answered
     B: its statement runs again             and reads row 11 from the image
-                                            within 50 ms, the block and the row are applied to the shard's file
+                                            within 0.2 s, the block and the row are applied to the shard's file
 
 Every write and every locking read takes four steps, under the one latch of the images (`statements.py`):
 

@@ -45,7 +45,7 @@ from fauna.sqltypes import Ticket
 from fauna.ticket import OneShot
 
 _LOG: Final = logging.getLogger(__name__)
-_APPLY_S: Final = 0.05
+_APPLY_S: Final = 0.2  # each batch writes the pages that all commits touch, such as the ends of tables, once
 _LOG_BYTES_MAX: Final = 16 << 20
 # What applying a commit may add to a file and its WAL: a few pages for each of the first rows, and a multiple of the bytes.
 _ROOM_PER_ROW: Final = 16 << 10
