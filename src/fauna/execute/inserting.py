@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
+from functools import partial
 from itertools import islice
 from typing import Final
 
@@ -16,7 +17,7 @@ from fauna.execute.bulk_insert import BulkRows
 from fauna.execute.engine import COMPILER
 from fauna.execute.references import hold_parents
 from fauna.execute.row_buffer import RowBuffer
-from fauna.execute.row_numbering import RowNumbering
+from fauna.execute.row_numbering import BEFORE_NUMBERING, RowNumbering
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
 from fauna.execute.run import Args, Counts, Run, find_row, replaced, upsert_affected, whole_row
 from fauna.execute.source_rows import selected_rows
@@ -152,6 +153,8 @@ class Inserter:
             self.counts.insert_id = numbering.own_id
 
     def _write_many(self, writer: Statements, rows: Iterable[Sequence[Stored]]) -> Written:
+        if self.run.inline and self.plan.has_unbounded_cost:
+            raise MustMove  # a batch cannot leave the event loop once it has begun
         # A short statement that fails leaves the counter where MariaDB does, which numbering its rows ahead would not.
         plan, is_short = self.plan, 0 < self.rows_known <= _NUMBERED_IN_TURN_MAX
         independent = plan.has_independent_rows and not self.in_turn and not (is_short and plan.auto >= 0)
@@ -484,7 +487,7 @@ class Inserter:
         kept = False
         try:
             with writing():
-                written = self._write(plan.insert, row, shards)
+                written = self._write(plan.insert, row, shards, inline=self.run.inline)
             self._check_inserted(row, shards[0], written.last_rowid)
             kept = True
         finally:
@@ -739,14 +742,21 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
     if isinstance(first, BulkRows):
         tail = first.tail
     counts, rows_known = Counts(), rows_of_values(plans)
+    is_one_write = rows_known == 1 and plan.is_plain and not plan.parents and not plan.late_keys
+    rows = None
+    if is_one_write and plan.place is None and not plan.requirements.hashes and run.numbers_plainly:
+        row = next(_rows(run, plans))
+        if _insert_at_home(run, plan, row, counts):
+            return counts
+        rows = iter((row,))
     inserter = make(run, plan, counts, rows_known, tail)
+    if run.undos is not None:
+        run.undos.append(inserter.numbering.take_back)
     hashes = run.context.session.hashes if plan.requirements.hashes else None
-    if rows_known == 1 and plan.is_plain and not plan.parents and not plan.late_keys:
-        rows = _rows(run, plans)
+    if is_one_write:
+        rows = rows or _rows(run, plans)
         inserter.insert_one(next(rows if hashes is None else inserter.hashed(rows, hashes)))
         return counts
-    if run.inline and plan.has_unbounded_cost:
-        raise MustMove  # the writes below cannot leave the event loop once they have begun
     if plan.ignore and (plan.selected is not None or any(row.evaluate for each, _ in plans for row in each.rows)):
         run.context.scratch[IGNORING] = None
     if plan.place is not None or plan.selected is not None:
@@ -772,6 +782,29 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
             source.close()
         run.transaction.end_statement(keep=kept)
     return counts
+
+
+def _insert_at_home(run: Run, plan: InsertPlan, row: Sequence[Stored], counts: Counts) -> bool:
+    """Do `Inserter.insert_one` for a row of the first shard that takes the counter's next value, if any; else return False."""
+    writer, counter, number = run.transaction.writer(SINGLE_SHARD), None, 0
+    if plan.auto >= 0:
+        counter = run.autos.counters.get(plan.table.id)
+        if counter is None or row[plan.auto] is not None or not (number := counter.take()):
+            return False
+        row = [*row[: plan.auto], number, *row[plan.auto + 1 :]]
+        run.autos.save(plan.table, counter, writer)
+        if run.undos is not None:
+            run.undos.append(partial(counter.give_back, number))
+    try:
+        counts.records = counts.affected = writer.write(plan.insert, row, inline=run.inline, renumbers=True).changes
+    except (MustMove, MustWait, EngineError) as problem:
+        if counter is not None and isinstance(problem, (MustMove, MustWait, NoSuchObject, *BEFORE_NUMBERING)):
+            counter.give_back(number)
+        if isinstance(problem, EngineError):
+            raise run.explain(problem, plan.table, row, plan.columns) from None
+        raise
+    counts.insert_id = counts.generated_id = number
+    return True
 
 
 def rows_of_values(plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> int:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import Final
 
 from fauna.execute.auto_increment import Counter, Mark, Numbers, counted_as, limit_of
 from fauna.execute.run import Counts, Run
@@ -10,6 +11,9 @@ from fauna.plan.writing import InsertPlan
 from fauna.shard.engine_errors import CheckViolation, EngineError, NotNullViolation, TypeViolation
 from fauna.shard.shard import Statements
 from fauna.sqltypes import UINT64_MAX, Stored, to_unsigned
+
+BEFORE_NUMBERING: Final = (CheckViolation, NotNullViolation, TypeViolation)
+"""The failures that MariaDB finds before a row has taken a value."""
 
 
 class RowNumbering:
@@ -117,7 +121,7 @@ class RowNumbering:
 
     def refused(self, problem: EngineError) -> None:
         """Release the reserved numbers if the first row failed a CHECK, NOT NULL or type check."""
-        if self._numbers is not None and isinstance(problem, (CheckViolation, NotNullViolation, TypeViolation)):
+        if self._numbers is not None and isinstance(problem, BEFORE_NUMBERING):
             self._numbers.refused()
 
     def seen(self) -> None:

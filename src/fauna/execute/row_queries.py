@@ -25,7 +25,7 @@ class OutsideView(EngineError):
 def query_row(run: Run, query: RowQuery, args: Args, values: Sequence[Stored]) -> list[Row]:
     """Run `query` at the latest state.  The last of `values` is the rowid."""
     run.context.row_values = values
-    return list(run.read(query.statement, query.distribution, args, True))
+    return list(run.read(query.statement, query.distribution, args, True, run.inline))
 
 
 class Turns:
@@ -44,7 +44,7 @@ class Turns:
         if step.limit_at >= 0 and self._passed == found[step.limit_at]:
             return None
         run.context.row_values = found[step.first :]
-        rows = list(run.read(step.query.statement, step.query.distribution, self._args, self._latest))
+        rows = list(run.read(step.query.statement, step.query.distribution, self._args, self._latest, run.inline))
         self._passed += len(rows)
         return rows[0] if rows else None
 

@@ -20,6 +20,7 @@ from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement, Supply
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import MatchCheck, Params, Rows, Statements, Transaction, Written
+from fauna.sql.bind.table_columns import table_columns
 from fauna.sqltypes import Row, Stored
 
 Args = Sequence[Stored]
@@ -89,6 +90,7 @@ class Run:
     stop_reason      returns the error of KILL or max_statement_time, if the statement must stop
     semi_consistent  it is an UPDATE of one table at READ COMMITTED, on embedded shards; see semi_consistent.py
     fire             runs triggers, for plans whose rows have any
+    undos            in a trigger on the event loop, collects what to call if the enclosing statement starts again
     reserve_ids      on a cluster, reserves AUTO_INCREMENT values; `autos` then serves only temporary tables
     next_row_id      on a cluster, replaces `row_ids`
     unique_probes    on a cluster with several shards, looks up many unique values at once
@@ -114,11 +116,17 @@ class Run:
     forced_id: int = 0  # SET insert_id
     stop_reason: Callable[[], SqlError | None] | None = None
     fire: Fire = no_triggers
+    undos: list[Callable[[], None]] | None = None
     reserve_ids: Callable[[Table, Sequence[Column], Sequence[Stored], int, int], int] | None = None
     next_row_id: Callable[[Table], int] | None = None
     unique_probes: UniqueProbes | None = None
     locking_duplicates: Callable[[], AbstractContextManager[None]] | None = None
     semi_consistent: bool = False
+
+    @property
+    def numbers_plainly(self) -> bool:
+        """Whether `autos` has all counters, and they count in ones."""
+        return self.reserve_ids is None and self.auto_increment_increment == 1 and not self.forced_id
 
     def counts_ids(self, table: Table) -> bool:
         """Tell whether `autos` has the table's counter."""
@@ -138,18 +146,19 @@ def replaced(written: Written) -> int:
     return written.changes - sum(1 for (same,) in written.rows if same)
 
 
-def whole_row(writer: Statements, table: Table, rowid: Stored) -> dict[str, Stored]:
+def whole_row(writer: Statements, table: Table, rowid: Stored, *, inline: bool = False) -> dict[str, Stored]:
     """Return the current values of a row, by lower-case column name."""
-    row = find_row(writer, table, rowid)
+    row = find_row(writer, table, rowid, inline=inline)
     assert row is not None
     return row
 
 
-def find_row(writer: Statements, table: Table, rowid: Stored) -> dict[str, Stored] | None:
-    text = COMPILER.row_statement(ReadRow(table, tuple([column.physical for column in table.columns])))
-    for row in list(writer.lookup(text, (rowid,))):
-        return dict(zip([column.name.lower() for column in table.columns], row, strict=True))
-    return None
+def find_row(writer: Statements, table: Table, rowid: Stored, *, inline: bool = False) -> dict[str, Stored] | None:
+    known = table_columns(table)
+    if not known.row_sql:
+        known.row_sql = COMPILER.row_statement(ReadRow(table, tuple([column.physical for column in table.columns])))
+    rows = list(writer.lookup(known.row_sql, (rowid,), inline=inline))
+    return dict(zip(table.by_name, rows[0], strict=True)) if rows else None
 
 
 def shard_after_move(run: Run, table: Table, rowid: Stored, shard: int) -> int | None:

@@ -8,7 +8,7 @@ from fauna.execute import inserting
 from fauna.execute.inserting import Inserter
 from fauna.execute.row_queries import query_row
 from fauna.execute.run import Args, Counts, Run, whole_row
-from fauna.execute.triggers import has_after, settle_nulls
+from fauna.execute.triggers import has_after, has_before, settle_nulls
 from fauna.plan.writing import InsertPlan
 from fauna.sqltypes import Stored
 
@@ -32,6 +32,8 @@ class TriggeredInserter(Inserter):
 
     def _before(self, row: Sequence[Stored]) -> Sequence[Stored]:
         plan, run, width = self.plan, self.run, len(self.plan.columns)
+        if not has_before(plan.table, "INSERT"):
+            return row
         names = [column.name.lower() for column in plan.columns]
         new = dict(zip(names, row, strict=False))
         auto = names[plan.auto] if plan.auto >= 0 and names[plan.auto] in plan.undefaulted and row[plan.auto] is None else ""
@@ -47,4 +49,4 @@ class TriggeredInserter(Inserter):
     def _after_insert(self, shard: int, rowid: int) -> None:
         run, table = self.run, self.plan.table
         if has_after(table, "INSERT"):
-            run.fire(table, "AFTER", "INSERT", None, whole_row(run.transaction.writer(shard), table, rowid))
+            run.fire(table, "AFTER", "INSERT", None, whole_row(run.transaction.writer(shard), table, rowid, inline=run.inline))

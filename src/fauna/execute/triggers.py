@@ -37,6 +37,10 @@ def has_any(table: Table, *events: RowEvent) -> bool:
     return any(trigger.event in events for trigger in table.triggers)
 
 
+def has_before(table: Table, event: RowEvent) -> bool:
+    return any(trigger.event == event and trigger.time == "BEFORE" for trigger in table.triggers)
+
+
 def has_after(table: Table, event: RowEvent) -> bool:
     """Return whether the table has an AFTER trigger for the event, so a written row must be read back."""
     return any(trigger.event == event and trigger.time == "AFTER" for trigger in table.triggers)

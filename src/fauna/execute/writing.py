@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import closing, nullcontext
 from dataclasses import replace
 from functools import partial
@@ -49,6 +49,7 @@ from fauna.sqltypes import MustMove, Row, Stored
 
 BATCH_ROWS: Final = 512
 _LOCKED_AHEAD_MAX: Final = 1_000
+_INLINE_ROWS_MAX: Final = 16
 _FIRST: Final = (SINGLE_SHARD,)
 
 
@@ -195,8 +196,6 @@ def _is(table: Table, index: Index, problem: UniqueViolation) -> bool:
 
 
 def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
-    if run.inline:
-        raise MustMove
     muted, run.context.muted = run.context.muted, True
     try:
         params = assignments(plan.select.params, args, run.supply)  # the read builds them again, with their warnings
@@ -255,31 +254,45 @@ def _is_gone(run: Run, target: TargetUpdate | TargetDelete, shard: int, row: Row
     """Tell whether a cascade from an earlier row, or from what its triggers or functions wrote, has removed a found row."""
     if not target.table.foreign_keys:
         return False
-    return find_row(run.transaction.writer(shard), target.table, row[_rowid_at(target)]) is None
+    return find_row(run.transaction.writer(shard), target.table, row[_rowid_at(target)], inline=run.inline) is None
 
 
 def _must_still_exist(run: Run, target: TargetUpdate, shard: int, rowid: Stored) -> None:
     """Raise error 1032 if an earlier target's cascade or trigger has renumbered a found row, whose assignments would be lost."""
-    if find_row(run.transaction.writer(shard), target.table, rowid) is None:
+    if find_row(run.transaction.writer(shard), target.table, rowid, inline=run.inline) is None:
         raise error("KEY_NOT_FOUND", target.table.name)
 
 
-def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowBuffer:
+def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> Iterable[Row]:
     """Return all rows that a rowwise plan finds, with the hashes that it stores in HASHED columns.
 
     The first of them are locked before any trigger runs, and the others as they are written."""
     if plan.ignore:
         run.context.scratch[IGNORING] = None
-    hashes = run.context.session.hashes if plan.requirements.hashes else None
-    with hashes.ahead() if hashes is not None else nullcontext():
-        rows = RowBuffer(run.read(plan.select, plan.distribution, args, True).fetch)
+    rows: Iterable[Row]
+    if run.inline:
+        rows = _few_rows(run, plan, args)
+    else:
+        hashes = run.context.session.hashes if plan.requirements.hashes else None
+        with hashes.ahead() if hashes is not None else nullcontext():
+            rows = RowBuffer(run.read(plan.select, plan.distribution, args, True).fetch)
     for target in plan.targets:
         at, keys = _rowid_at(target), dict[int, list[Stored]]()
         for row in islice(rows, _LOCKED_AHEAD_MAX):
             for shard in _shards_of_found(run, target.place, row) if row[at] is not None else ():
                 keys.setdefault(shard, []).append(row[at])
         for shard in sorted(keys):
-            run.transaction.writer(shard).claim(target.table.physical, keys[shard])
+            run.transaction.writer(shard).claim(target.table.physical, keys[shard], inline=run.inline)
+    return rows
+
+
+def _few_rows(run: Run, plan: RowwisePlan, args: Args) -> list[Row]:
+    """Find the rows of a rowwise plan on the event loop, or raise MustMove if writing them may take long."""
+    if run.shards > 1 or run.reserve_ids is not None or plan.requirements.hashes or not plan.select.is_pure:
+        raise MustMove
+    rows = list(run.read(plan.select, plan.distribution, args, True, True))
+    if len(rows) * len(plan.targets) > _INLINE_ROWS_MAX:
+        raise MustMove
     return rows
 
 
@@ -332,7 +345,12 @@ def update_row(
     if not target.triggered:
         return write(target, values)
     table, writer = target.table, run.transaction.writer(shards[0])
-    old = find_row(writer, table, values[0])
+    if not target.needs_old_row:
+        changed = write(target, values)
+        if changed is not None and (written := find_row(writer, table, values[0], inline=run.inline)) is not None:
+            run.fire(table, "AFTER", "UPDATE", None, written)
+        return changed
+    old = find_row(writer, table, values[0], inline=run.inline)
     if old is None:
         return 0  # a trigger for an earlier row has deleted it
     new = {name: value for name, value in old.items() if not table.by_name[name].generated}
@@ -345,7 +363,8 @@ def update_row(
     values = (values[0], *[new[name] for name in target.columns])
     changed = write(target, values)
     if changed and has_after(table, "UPDATE"):
-        new = whole_row(run.transaction.writer(_shard_now(target, new, shards[0])), table, _rowid_after(target, values))
+        writer = run.transaction.writer(_shard_now(target, new, shards[0]))
+        new = whole_row(writer, table, _rowid_after(target, values), inline=run.inline)
     if changed is not None:
         run.fire(table, "AFTER", "UPDATE", old, new)
     return changed
@@ -381,7 +400,7 @@ def _update_row(
     try:
         if children or target.parents or target.move is not None:
             old = find_row(transaction.writer(shard), target.table, values[0]) or {}
-        transaction.writer(shard).write(target.sql, values)
+        transaction.writer(shard).write(target.sql, values, inline=run.inline)
         matched, changed = context.matched, context.changed
         if changed:
             for copy in shards[1:]:
@@ -465,8 +484,6 @@ def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Count
 
 
 def delete_rowwise(run: Run, plan: RowwiseDeletePlan, args: Args) -> Counts:
-    if run.inline:
-        raise MustMove
     rows = _rows_of(run, plan, args)
     counts, may_have_moved = Counts(), _moves_other_rows(run, plan)
     run.transaction.begin_statement()
@@ -507,7 +524,7 @@ def delete_rowwise(run: Run, plan: RowwiseDeletePlan, args: Args) -> Counts:
 def delete_row(run: Run, target: TargetDelete, shards: Sequence[int], rowid: Stored, *, ignore: bool = False) -> int:
     """Delete a row, or its copy on each of `shards`, and return 1 or 0.  ignore: undo only this row if it is refused."""
     if target.triggered:
-        row = find_row(run.transaction.writer(shards[0]), target.table, rowid)
+        row = find_row(run.transaction.writer(shards[0]), target.table, rowid, inline=run.inline)
         if row is None:
             return 0  # already deleted along with another row
         run.fire(target.table, "BEFORE", "DELETE", row, None)
@@ -531,7 +548,7 @@ def _delete_plainly(run: Run, target: TargetDelete, shards: Sequence[int], rowid
         transaction.begin_statement()
     kept = False
     try:
-        gone = [transaction.writer(shard).write(target.sql, (rowid,)).changes for shard in shards][0]
+        gone = [transaction.writer(shard).write(target.sql, (rowid,), inline=run.inline).changes for shard in shards][0]
         if old and gone:
             apply_on_delete(run, children, old)
         kept = True

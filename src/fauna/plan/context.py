@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
+from functools import lru_cache
 from typing import Any, Final, Protocol
 
 from fauna.access.secrets.hashes import Hashes
@@ -59,6 +60,9 @@ class SizeLimits:
 
     group_concat_max_len: int = 1048576
     max_allowed_packet: int = 16777216
+
+
+size_limits: Final = lru_cache(maxsize=64)(SizeLimits)
 
 
 class NamedLocks(Protocol):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cached_property
 from typing import Final, NamedTuple
 
 from fauna.access.privileges import RequiredPrivilege
@@ -63,6 +64,11 @@ class RequiredPrivileges:
         self.hides = hides
         self.policy_secrets = policy_secrets
         self.held_by: object = self if views or hides or policy_secrets else None
+
+    @cached_property
+    def used(self) -> frozenset[tuple[str, str]]:
+        """The tables that the plan uses, by database and name."""
+        return frozenset([(each.database, each.table) for each in self.each() if not each.routine])
 
     def each(self) -> list[RequiredPrivilege]:
         """List all required privileges, including those of views."""

@@ -282,6 +282,7 @@ class TargetUpdate:
     policy_checks: tuple[RowQuery, ...] = ()  # fail for a written row that policies refuse
     carried: tuple[str, ...] = ()  # the `columns` that are written only because a trigger may assign them
     sql_if_assigned: str = ""  # replaces `sql` once a trigger has assigned an ON UPDATE column, which then counts as a change
+    needs_old_row: bool = True  # False if the row stays in place, no update is skipped, and its AFTER triggers name only NEW
 
 
 @dataclass(frozen=True, slots=True)

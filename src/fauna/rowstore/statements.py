@@ -554,8 +554,8 @@ class RemoteStatements:
     def query(self, statement: Planned, params: Params, *, inline: bool, snapshot: object = None) -> Rows:
         return self._read(statement.sql, params, _Locks(self.branch, LATEST, takes=self._latest, of_query=True), inline)
 
-    def lookup(self, sql: str, params: Params = ()) -> Rows:
-        return self.query(Lookup(sql), params, inline=False)
+    def lookup(self, sql: str, params: Params = (), *, inline: bool = False) -> Rows:
+        return self.query(Lookup(sql), params, inline=inline)
 
     def lock_first(self, lookup: Planned, params: Params, *, inline: bool) -> bool:
         match = MatchCheck(lookup.sql, params, lookup.tables[0])

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Catalog
 from fauna.errors import error
 from fauna.parser import ast
@@ -29,10 +28,15 @@ def begin_calls(session: State, plan: Plan) -> None:
     """Prepare for a plan that calls functions, which may take long and must not write the plan's tables."""
     if session.statement.inline:
         raise MustMove
+    begin_bodies(session, plan)
+
+
+def begin_bodies(session: State, plan: Plan) -> None:
+    """Prepare for a plan that runs functions or triggers."""
     session.statement.calls, session.diagnostics.reusable = True, None
     session.statement.definitions = session.storage.catalog
     session.statement.writes |= not isinstance(plan, QueryPlan)
-    session.statement.used |= frozenset([(requirement.database, requirement.table) for requirement in _of_tables(plan)])
+    session.statement.used |= plan.requirements.used
 
 
 def pinned_catalog(session: State) -> Catalog:
@@ -109,10 +113,6 @@ def _has_effect(node: object) -> bool:
 def must_not_be_used(session: State, plan: Plan) -> None:
     """Raise error 1442 if a function or trigger writes a table of the calling statement."""
     used = session.statement.used
-    for requirement in _of_tables(plan) if used else ():
-        if requirement.privilege in _WRITES and (requirement.database, requirement.table) in used:
+    for requirement in () if used.isdisjoint(plan.requirements.used) else plan.requirements.each():
+        if requirement.privilege in _WRITES and not requirement.routine and (requirement.database, requirement.table) in used:
             raise error("CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG", requirement.table)
-
-
-def _of_tables(plan: Plan) -> list[RequiredPrivilege]:
-    return [requirement for requirement in plan.requirements.each() if not requirement.routine]

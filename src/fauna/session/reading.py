@@ -68,9 +68,10 @@ def read_in_body(
     session: State, transaction: Transaction | None, statement: ShardStatement, distribution: Distribution | None, args: Args
 ) -> Rows:
     """Read the subqueries of a routine's SET, IF or RETURN.  In the middle of a write they lock, as in InnoDB."""
+    inline = session.statement.inline
     if transaction is None or not session.statement.writes or not session.transactions.guards_reads:
-        return read_for_value(session, transaction, statement, distribution, args)
-    return lock_and_read(session, transaction, statement, distribution, args, Locking(LATEST))
+        return read_for_value(session, transaction, statement, distribution, args, inline)
+    return lock_and_read(session, transaction, statement, distribution, args, Locking(LATEST, inline=inline))
 
 
 def read_for_write(

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
-from dataclasses import replace
 from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
@@ -17,6 +16,7 @@ from fauna.errors import SqlError, error
 from fauna.execute import short_sort
 from fauna.execute.executor import Locking
 from fauna.execute.run import Counts, Run
+from fauna.execute.triggers import no_triggers
 from fauna.metrics.engine_counters import SORTED
 from fauna.plan.context import StatementContext, this_thread
 from fauna.plan.parameters import ShardStatement
@@ -37,7 +37,7 @@ from fauna.session.function_calls import begin_calls, must_not_be_used
 from fauna.session.privileges.check import must_hold_all
 from fauna.session.read_ahead import buffered_rows
 from fauna.session.status.session_counters import change_of, rows_matched
-from fauna.session.triggers import Firing, atomic_with_triggers
+from fauna.session.triggers import with_triggers
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
 from fauna.shard.shard import LATEST, Rows, Transaction
 from fauna.sql import user_variables
@@ -52,6 +52,7 @@ if TYPE_CHECKING:
 
 BATCH_ROWS: Final = 512
 INLINE_ROWS_MAX: Final = 64  # of an INSERT that runs on the event loop
+_TRIGGERED_ROW_COST: Final = 8  # in plain rows
 _BULK_ROWS_MIN: Final = 100  # smaller writes are too slow to outrun the sampling of statistics
 FIRST: Final = (SINGLE_SHARD,)
 Args = Sequence[Stored]
@@ -410,8 +411,8 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     listed = plan.selected is not None or len(plans) > 1 or len(plan.rows) > 1
     many = listed or not isinstance(first, (list, tuple)) or len(first) > 1
     tail = first[0] if isinstance(first, (list, tuple)) else ()
-    if many and session.statement.inline and isinstance(first, Sized) and len(first) > INLINE_ROWS_MAX:
-        raise MustMove
+    if many and session.statement.inline and isinstance(first, Sized):
+        must_fit_event_loop(session, len(first) * (_TRIGGERED_ROW_COST if plan.triggered else 1))
     transaction = locked(session, plan)
     run = run_of(session, transaction, insert_context(session, plan, many=many))
     if plan.locks:
@@ -469,9 +470,7 @@ def written(session: State, plan: Plan, run: Run, write: Callable[[Run], Counts]
         triggered = isinstance(plan, RowwisePlan) and any(target.triggered for target in plan.targets)
     if not triggered:
         return write(run)
-    begin_calls(session, plan)
-    with atomic_with_triggers(session):
-        return write(replace(run, fire=Firing(session)))
+    return with_triggers(session, plan, run, write)
 
 
 def change(session: State, plan: ChangePlan, args: Args) -> Result:
@@ -532,6 +531,8 @@ def run_of(session: State, transaction: Transaction, context: StatementContext) 
         values["auto_increment_offset"],
         values["insert_id"] if _owns_insert_id(session) else 0,
         session.watch.stop_reason,
+        no_triggers,
+        session.statement.undos,
     )
 
 

@@ -19,7 +19,7 @@ from fauna.catalog.schema import Catalog
 from fauna.errors import error
 from fauna.execute.executor import Executor
 from fauna.parser import ast
-from fauna.plan.context import SessionCalls, SizeLimits, StatementContext, this_thread
+from fauna.plan.context import SessionCalls, StatementContext, size_limits, this_thread
 from fauna.plan.hidden_values import HIDING
 from fauna.plan.plan import Plan
 from fauna.result import LocalInfile, Result
@@ -164,6 +164,11 @@ class State:
             self.variables.values["max_statement_time"] = most_s
         self.refresh_privileges()
         self.sequences: SessionSequences = SessionSequences(self.instance.numbers.sequences, self.variables.last_values)
+        self._calls = SessionCalls(
+            self.now, self.watch.stop_reason, lambda: not self.statement.inline, self.sequences, self.hashes,
+            lambda *column: self.security.may_decrypt(*column), self.stored_function, self.bodies.variable, self._may_mask,
+            locks, lambda: self.security.policy_for is not None,
+        )  # fmt: skip
         user = f"{client.user}@{client.host}"
         self.transactions: Transactions = Transactions(self.storage, user, self.variables, self.watch, self._transaction_ended)
         if self.remote is not None:
@@ -331,20 +336,8 @@ class State:
             1,
             self.variables.user_defined,
             foreign_key_checks=values["foreign_key_checks"],
-            limits=SizeLimits(values["group_concat_max_len"], values["max_allowed_packet"]),
-            session=SessionCalls(
-                self.now,
-                self.watch.stop_reason,
-                lambda: not self.statement.inline,
-                self.sequences,
-                self.hashes,
-                self.security.may_decrypt,
-                self.stored_function,
-                self.bodies.variable,
-                self._may_mask,
-                self.variables.named_locks,
-                lambda: self.security.policy_for is not None,
-            ),  # fmt: skip
+            limits=size_limits(values["group_concat_max_len"], values["max_allowed_packet"]),
+            session=self._calls,
         )
         if keeps_warnings and self.bodies.frame is None:  # a routine's interpreter applies this rule itself
             context.earlier = last.context.conditions

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -59,6 +59,8 @@ class Statement:
     outermost         the client's statement, if this one is part of a routine
     taken_hashes      in a client's statement, the values of HASHED columns that a routine has read; see `routines.taken_hashes`
     taken             the row ids that its SKIP LOCKED subqueries have locked, as JSON, by the name that requests them
+    undos             on the event loop, what its triggers have done that a rollback leaves; see `triggers.with_triggers`
+    leaves_at_s       in a client's statement with `undos`, the CPU time of the thread at which it must move
     note              its audit state; None if it is not audited, or not yet
     received_s        the start time of its first attempt
     digest            its key in the plan cache, if it was normalized
@@ -84,6 +86,8 @@ class Statement:
     past_ranges: tuple[tuple[int, int, int], ...] = ()
     fetch_stats: list[Fetched] | None = None
     taken: dict[str, str] | None = None
+    undos: list[Callable[[], None]] | None = None
+    leaves_at_s: float = 0.0
     note: object | None = None
     used: frozenset[tuple[str, str]] = _NO_TABLES
     outermost: Statement | None = None

@@ -275,7 +275,7 @@ class Statements(Protocol):
         reads of them no longer count as stale."""
         ...
 
-    def lookup(self, sql: str, params: Params = ()) -> Rows:
+    def lookup(self, sql: str, params: Params = (), *, inline: bool = False) -> Rows:
         """Read the latest state without a search. The rows must be locked already, or else may be uncommitted ones."""
         ...
 

@@ -139,17 +139,22 @@ class Hashes:
         finally:
             self.alone = before
 
-    @contextmanager
-    def in_body(self) -> Iterator[None]:
-        """Give the statements of a trigger or function an empty store.  They hash at once, since none can be rerun alone."""
-        outer = [(name, getattr(self, name)) for name in self.__slots__]
-        self.forget()
+    def enter_body(self) -> list[tuple[str, object]]:
+        """Give the statements of a trigger or function an empty store.  They hash at once, since none can be rerun alone.
+
+        Return what `leave_body` needs."""
+        outer: list[tuple[str, object]] = [("alone", self.alone)]
+        if self.used or self.continues or self._ahead or self._rounds:
+            outer = [(name, getattr(self, name)) for name in self.__slots__]
+            self.forget()
         self.alone, self._ahead = True, False
-        try:
-            yield
-        finally:
-            for name, value in outer:
-                setattr(self, name, value)
+        return outer
+
+    def leave_body(self, outer: list[tuple[str, object]]) -> None:
+        if self.used:
+            self.forget()
+        for name, value in outer:
+            setattr(self, name, value)
 
     @contextmanager
     def ahead(self) -> Iterator[None]:

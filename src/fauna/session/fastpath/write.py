@@ -19,6 +19,7 @@ from fauna.result.packets import Replies
 from fauna.session.fastpath.flat_path import FlatPath
 from fauna.session.status.session_counters import rows_matched
 from fauna.shard.engine_errors import EngineError, NoSuchObject
+from fauna.shard.shard import REPEATABLE_READ
 from fauna.sqltypes import INT64_MAX, Stored, Ticket
 
 
@@ -92,7 +93,11 @@ def change_few(
     Stopping it there costs a rebase of the image, which must be cheap and rare."""
     if not flat.inline:
         plan.path[0] = None
-    return change(flat, plan, args, replies) if flat.inline and not flat.storage.engine.has_large_changes else None
+        return None
+    engine, transactions = flat.storage.engine, flat.transactions
+    if len(engine.open) > (transactions.current in engine.open) and transactions.level < REPEATABLE_READ:
+        return None  # it may have to pass over uncommitted rows; see `execute.semi_consistent`
+    return None if engine.has_large_changes else change(flat, plan, args, replies)
 
 
 def insert(flat: FlatPath, plan: InsertPlan, args: Sequence[Stored], replies: Replies | None) -> bytes | Result | None:

@@ -26,7 +26,7 @@ class RoutineCache:
     pinned   inside a function or trigger, the `Statement.definitions` of the enclosing statement
     """
 
-    __slots__ = ("_kept", "_merged", "frame", "function_rows", "hops", "nested", "overwritten", "pinned", "running")
+    __slots__ = ("_kept", "_merged", "_triggers", "frame", "function_rows", "hops", "nested", "overwritten", "pinned", "running")
 
     def __init__(self) -> None:
         self.running: list[Any] = []  # of Linked, untyped like `frame`
@@ -38,6 +38,14 @@ class RoutineCache:
         self._kept: BoundedCache[int, tuple[object, Any]] = BoundedCache(KEPT_MAX)
         self.pinned: Catalog | None = None
         self._merged: tuple[Catalog, Catalog, Catalog] | None = None
+        self._triggers: tuple[object, object, dict[object, Any]] = (None, None, {})
+
+    def triggers(self, catalog: Catalog, acl: object) -> dict[object, Any]:
+        """Return the cache of the triggers that have been checked against these routines and privileges."""
+        last = self._triggers
+        if last[0] is not catalog or last[1] is not acl or len(last[2]) > KEPT_MAX:
+            last = self._triggers = catalog, acl, {}
+        return last[2]
 
     def merged(self, pinned: Catalog, latest: Catalog) -> Catalog:
         """Return `with_programs_of` these catalogs, which is computed once for all rows of a statement."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fauna.session.as_of import DEFAULT
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
 
 # Variables that are local to a routine, as in MySQL: the caller's values are restored afterwards.
 OWN: Final = ("sql_mode", "character_set_client", "character_set_connection", "collation_connection", "sql_select_limit")
+_own_values: Final = itemgetter(*OWN)
 _AS_OF: Final = "system_versioning_asof"
 _ALL_ROWS: Final = (1 << 64) - 1  # a client's sql_select_limit does not apply in a body
 
@@ -77,8 +79,9 @@ def exchange(session: State, other: ExecutionContext) -> ExecutionContext:
     """Switch the session to `other` and return its previous context."""
     values, security = session.variables.values, session.security
     as_of = None if other.as_of is None else values[_AS_OF]
-    settings = tuple([values[name] for name in OWN])
-    present = ExecutionContext(session.database, settings, security.principal, as_of, session.variables.literal_collation)
+    present = ExecutionContext(
+        session.database, _own_values(values), security.principal, as_of, session.variables.literal_collation
+    )
     switches = other.principal.definer != security.definer
     if not switches and other.principal.role != security.role:  # SET ROLE outlasts a body that runs as its caller
         other = other._replace(principal=present.principal)

@@ -107,6 +107,8 @@ class Running:
             self._outside[0], self._paused = callers, None
         elif not self._frames:
             self.enter(self._first)
+            if self.within:  # the enclosing statement keeps its own context
+                session.new_context(storing=False)
         session.bodies.nested += 1
         this_thread.context = session.diagnostics.context  # it may go on in a thread that has served another session
         try:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Set
-from contextlib import contextmanager, nullcontext
+from collections.abc import Set
+from contextlib import nullcontext
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 from typing import Literal as OneOf
@@ -34,68 +34,47 @@ def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"],
     The body is part of the running statement: it shares its transaction, is undone with it, and leaves its diagnostics
     intact.  After MustWait or MustMove, the whole statement must be undone and run again.
     """
-    if session.statement.inline:
+    if session.statement.inline and kind == "function":
         raise MustMove
     linked = frame.linked
     if linked in session.bodies.running:
         raise error("SP_NO_RECURSION")
-    running = Running(session, frame, within=kind, label=label)
-    session.bodies.running.append(linked)
-    caller = current()
-    rows_before = rows = session.bodies.function_rows
-    writes_before = session.transactions.body_writes
-    try:
-        with _part_of_statement(session, passes_warnings=kind == "function"), session.hashes.in_body():
-            if kind == "function":
-                session.diagnostics.keep_insert_id(caller)
-            running.run()
-            insert_id = session.diagnostics.last_insert_id
-        if kind == "trigger":  # `Firing` restores it after the event's last trigger
-            session.diagnostics.last_insert_id = insert_id
-        else:
-            rows = session.bodies.function_rows + running.affected
-    finally:
-        session.statement.bodies_wrote |= session.transactions.body_writes != writes_before
-        session.bodies.function_rows = rows
-        if rows != rows_before:
-            session.variables.undo_log.add(partial(setattr, session.bodies, "function_rows", rows_before))
-        session.bodies.running.pop()
-    assert running.last is not None
-    return running.last, running.returned
-
-
-@contextmanager
-def _part_of_statement(session: State, *, passes_warnings: bool) -> Iterator[None]:
-    """Run a body as part of the current statement.  With `passes_warnings`, its warnings are passed to that statement."""
-    diagnostics, transactions = session.diagnostics, session.transactions
+    diagnostics, transactions, bodies = session.diagnostics, session.transactions, session.bodies
+    undo_log, temporaries = session.variables.undo_log, session.temporaries.by_name
     if transactions.within >= WITHIN_MAX:
         raise error("STACK_OVERRUN_NEED_MORE", WITHIN_MAX)
-    saved = diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows
-    context, temporaries, outer = current(), session.temporaries.by_name, session.bodies.overwritten
-    session.bodies.overwritten = {}
-    diagnostics.reusable = None
-    session.new_context(storing=False)
     if not transactions.within:
         session.security.of_statement = session.security.granted_privileges
         _pin(session, pinned_catalog(session))
+    running, caller, transaction = Running(session, frame, within=kind, label=label), current(), transactions.current
+    context, row_count, found_rows = diagnostics.context, diagnostics.row_count, diagnostics.found_rows
+    insert_id, rows_before, writes_before = diagnostics.last_insert_id, bodies.function_rows, transactions.body_writes
+    outer, bodies.overwritten, diagnostics.reusable = bodies.overwritten, {}, None
+    start, hashes, rows, is_abandoned = undo_log.end, session.hashes.enter_body(), rows_before, False
+    bodies.running.append(linked)
     transactions.within += 1
-    transaction, undo_log = transactions.current, session.variables.undo_log
-    start, is_abandoned = undo_log.end, False
     try:
+        if kind == "function":
+            diagnostics.keep_insert_id(caller)
         with (
             transaction.nested_statements() if transaction is not None else nullcontext(),
             transactions.snapshot.nested_statements(),
         ):
-            yield
-        if "insert_id" in session.bodies.overwritten and session.variables.values["insert_id"]:
+            running.run()
+        if "insert_id" in bodies.overwritten and session.variables.values["insert_id"]:
             raise unsupported("SET insert_id in a trigger or function that then generates no AUTO_INCREMENT value")
-        if passes_warnings and diagnostics.context.warnings_count:
-            _pass_on(diagnostics.context, context)
+        if kind == "trigger":
+            insert_id = diagnostics.last_insert_id  # `Firing` restores it after the event's last trigger
+        else:
+            rows = bodies.function_rows + running.affected
+            if diagnostics.context.warnings_count:
+                _pass_on(diagnostics.context, caller)
     except BaseException as problem:
         is_abandoned = not isinstance(problem, SqlError)  # the statement will run again
         raise
     finally:
-        own, session.bodies.overwritten = session.bodies.overwritten, outer
+        session.hashes.leave_body(hashes)
+        own, bodies.overwritten = bodies.overwritten, outer
         undo_log.discard_since(start)  # this body's entries cover those of its inner bodies
         if own:
             _end_assignments(session, own)
@@ -107,9 +86,15 @@ def _part_of_statement(session: State, *, passes_warnings: bool) -> Iterator[Non
         if transactions.within == 1:
             _pin(session, None)
         transactions.leave_body()
-        diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows = saved
-        diagnostics.reusable = None
-        this_thread.context = context
+        diagnostics.context, diagnostics.row_count, diagnostics.found_rows = context, row_count, found_rows
+        diagnostics.last_insert_id, diagnostics.reusable, this_thread.context = insert_id, None, caller
+        session.statement.bodies_wrote |= transactions.body_writes != writes_before
+        bodies.function_rows = rows
+        if rows != rows_before:
+            undo_log.add(partial(setattr, bodies, "function_rows", rows_before))
+        bodies.running.pop()
+    assert running.last is not None
+    return running.last, running.returned
 
 
 def _pin(session: State, catalog: Catalog | None) -> None:

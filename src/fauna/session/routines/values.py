@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from time import thread_time
 from typing import TYPE_CHECKING, Any, Final
 
 from fauna.errors import SqlError, error
@@ -25,7 +26,7 @@ from fauna.sql.routines import code
 from fauna.sql.routines.code import Expression, Target
 from fauna.sql.routines.markers import with_fields
 from fauna.sql.user_variables import UNDEFINED, kept, type_in_variable
-from fauna.sqltypes import BIGINT_TYPE, INTEGERS, NULL_TYPE, Row, SqlType, Stored, integer_range
+from fauna.sqltypes import BIGINT_TYPE, INTEGERS, NULL_TYPE, MustMove, Row, SqlType, Stored, integer_range
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -50,6 +51,10 @@ def begin_statement(session: State, frame: Frame, given: list[Value]) -> Stateme
     running = session.statement = Statement(around.text, given, False, around.started_s)
     running.note, running.outermost = before.note, around.outermost or around
     if session.transactions.within:
+        if around.inline:
+            if thread_time() > running.outermost.leaves_at_s:
+                raise MustMove
+            running.inline, running.undos = True, around.undos
         running.used, running.writes = around.used, around.writes
         running.selects, running.lax_sources = around.selects, around.lax_sources
         if running.outermost.body_plans is not None:
@@ -128,7 +133,9 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
     if plan.requirements.held_by is not session.security.granted_privileges:
         must_hold_all(session, plan.requirements)
     begin_query(session, plan)
-    statement = plan.statement
+    statement, inline = plan.statement, session.statement.inline
+    if inline and (plan.locking or plan.past):
+        raise MustMove
     if plan.locking:
         found: Any = locking_reads.all_rows(session, plan, args)
     elif plan.past:
@@ -138,7 +145,7 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
         found = list(reading.read_in_body(session, transaction, statement, plan.distribution, args))
     else:
         params = statement.params.build(args, session.supply)
-        found = session.instance.means.without_tables.query(statement.sql, params, inline=False, watch=session.watch)
+        found = session.instance.means.without_tables.query(statement.sql, params, inline=inline, watch=session.watch)
     rows: list[Row] = list(found)
     end_query(session, plan)
     if len(rows) > 1:

@@ -23,9 +23,10 @@ class TableColumns:
     results    the result columns that show one, by its number, its name and its table's there, and whether it may be NULL
     stores     the converted literals for a column, with that column, which keeps the id in the key valid
     key_flags  PRI_KEY, UNIQUE_KEY and MULTIPLE_KEY, by the lower-case name of a column that has one
+    row_sql    selects all of them by rowid, once the executor has needed that
     """
 
-    __slots__ = ("_references", "invisible", "key_flags", "places", "results", "secrets", "stores", "table")
+    __slots__ = ("_references", "invisible", "key_flags", "places", "results", "row_sql", "secrets", "stores", "table")
 
     def __init__(self, table: Table) -> None:
         self.table = table
@@ -33,6 +34,7 @@ class TableColumns:
         self.invisible = frozenset([c.name.lower() for c in table.columns if c.invisible])
         self.secrets = [(table.schema, table.name, c.name) for c in table.columns if c.secret]
         self.key_flags = _key_flags(table)
+        self.row_sql = ""
         self.results: BoundedCache[tuple[int, str, str, bool], ResultColumn] = BoundedCache(4 * len(table.columns))
         self.stores: BoundedCache[Hashable, tuple[Column, Slot]] = BoundedCache(4 * len(table.columns))
         self._references: BoundedCache[tuple[str, str], tuple[tuple[str, Typed], ...]] = BoundedCache(_ALIASES_MAX)

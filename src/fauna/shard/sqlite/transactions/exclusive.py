@@ -348,7 +348,7 @@ class FileStatements:
             self.branch.lock()
             raise MustWait(done_ticket())
 
-    def lookup(self, sql: str, params: Params = ()) -> AnyRows:
+    def lookup(self, sql: str, params: Params = (), *, inline: bool = False) -> AnyRows:
         self._must_hold()
         return self._file.query(sql, params, self.branch.terms.watch)
 

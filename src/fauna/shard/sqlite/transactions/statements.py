@@ -110,7 +110,11 @@ class Statements:
         snapshot = transaction.note_read(statement, params, False)
         return self._reads.packet_source(statement, params, form, transaction, snapshot, transaction.watch)
 
-    def lookup(self, sql: str, params: Params = ()) -> AnyRows:
+    def lookup(self, sql: str, params: Params = (), *, inline: bool = False) -> AnyRows:
+        if inline:
+            found = self._locked(True, partial(self._reads.in_image, sql, params, self.branch.watch, True))
+            assert found is not None
+            return found
         limit = self._shard.settings.inline_rows
         rows = self._locked(False, partial(self._unlimited, sql, params, limit + 1))
         if len(rows) <= limit:

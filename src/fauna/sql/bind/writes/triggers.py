@@ -10,11 +10,17 @@ from fauna.ir.expressions import ColumnRef, Const, TableSource, Typed
 from fauna.ir.row_statements import UpdateRow, is_on_update
 from fauna.parser.ast.triggers import RowEvent
 from fauna.sql.bind.context import BindContext
-from fauna.sql.routines.triggers import assigned_columns
+from fauna.sql.routines.triggers import assigned_columns, body_of
 
 
 def meets_triggers(table: Table, *events: RowEvent) -> bool:
     return any(trigger.event in events for trigger in table.triggers)
+
+
+def needs_rows_before(table: Table) -> bool:
+    """Tell whether the UPDATE triggers of a table need a row as it is before the update."""
+    after = [body_of(trigger) for trigger in of(table.triggers, "AFTER", "UPDATE")]
+    return bool(of(table.triggers, "BEFORE", "UPDATE")) or any(row == "OLD" for body in after for row, _, _ in body.given)
 
 
 def as_given(table: Table, column: Column, event: RowEvent) -> Column:

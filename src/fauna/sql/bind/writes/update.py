@@ -56,7 +56,7 @@ from fauna.sql.bind.writes.row_defaults import default_in_row, is_strict, must_b
 from fauna.sql.bind.writes.row_queries import if_present
 from fauna.sql.bind.writes.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.writes.target_table import reject_system_table, reject_virtual_table, table_sources
-from fauna.sql.bind.writes.triggers import as_given, meets_triggers, update_if_assigned, with_assigned
+from fauna.sql.bind.writes.triggers import as_given, meets_triggers, needs_rows_before, update_if_assigned, with_assigned
 from fauna.sql.bind.writes.view_writes import ViewMerger, WrittenTable, among_writable
 from fauna.sql.distribute.other_shards import may_move, set_keys, set_references, sets_shard_key
 from fauna.sql.distribute.place import row_move, spread_of
@@ -414,7 +414,11 @@ def _rowwise_update(
         target = TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered, check, later)
         changing = {column.name.lower() for column, value in chosen if not _is_unchanged(alias, column, value)}
         carried = tuple([name for name in names if triggered and name not in changing])
-        targets.append(replace(target, carried=carried, sql_if_assigned=update_if_assigned(context, table, chosen)))
+        if triggered:
+            needs_old_row = ignore or move is not None or table.rowid_column in columns or needs_rows_before(table)
+            sql = update_if_assigned(context, table, chosen)
+            target = replace(target, carried=carried, sql_if_assigned=sql, needs_old_row=needs_old_row)
+        targets.append(target)
     targets = sorted(targets, key=lambda each: not _is_renumbered(each, targets))
     select = replace(rows, outputs=tuple(outputs))
     volatile = any_volatile([value for chosen in sets.values() for _, value in chosen])
