@@ -59,7 +59,7 @@ def _with_parts(node: object, change: Callable[[object], object]) -> object:
     changes = {}
     for name in _FIELDS[type(node)]:
         before = getattr(node, name)
-        if before is not None and (isinstance(before, tuple) or is_dataclass(before)):
+        if before is not None and (isinstance(before, tuple) or _FIELDS[type(before)]):
             after = change(before)
             if after is not before and after != before:
                 changes[name] = after

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
+from dataclasses import dataclass
 from typing import Final
 
 from fauna.bounded_cache import BoundedCache
 from fauna.parser import ast
 from fauna.parser.normalize import Normalized, Spelling
 from fauna.plan.plan import CachedPlan, Plan
+from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session.parse_cache import ParseCache
 from fauna.sql.bind.used_variables import VariableRead
+from fauna.sqltypes import ResultColumn, SqlType
 
 VARIANTS_MAX: Final = 16  # plans of one digest that differ in their pinned literals
 SCOPES_MAX: Final = 4096
@@ -21,6 +24,25 @@ LONG_CHARACTERS_MAX: Final = 1_000_000  # total for all long plans
 def with_variables(digest: str, values: Sequence[object]) -> str:
     """Return the cache key of a plan for these system variable values; it equals no statement's digest."""
     return f"{digest}\0{values!r}"
+
+
+@dataclass(slots=True)
+class Template:
+    """What preparing a query or a write has given under one scope. Some drivers prepare each statement anew, in every session.
+
+    requirements  the privileges that preparing it needs
+    opens_tables  an XA transaction's state may forbid that
+    plans         those of its executions, by scope and parameter types; latest: the newest of them, with that key
+    """
+
+    statement: ast.Statement
+    param_count: int
+    deciding: frozenset[int]
+    columns: tuple[ResultColumn, ...] | None
+    requirements: RequiredPrivileges
+    opens_tables: bool
+    plans: BoundedCache[tuple[int, tuple[SqlType, ...]], Plan]
+    latest: tuple[Plan, tuple[int, tuple[SqlType, ...]]] | None = None
 
 
 class PlanCache:
@@ -36,6 +58,8 @@ class PlanCache:
         """The settings of SET STATEMENT … FOR, by digest and parser flags; `(None,)` for any other text."""
         self.variables: BoundedCache[tuple[str, int], tuple[VariableRead, ...]] = BoundedCache(plans_max)
         """The system variables whose values a digest's plans contain; such plans are cached under `with_variables`."""
+        self.templates: BoundedCache[tuple[str, int, int], Template] = BoundedCache(plans_max)
+        """By text, scope and parser flags."""
         self._long: dict[tuple[str, int], int] = {}  # the lengths of long plans, oldest first
         self._scopes: dict[Hashable, int] = {}
         self._next_scope = 1
@@ -57,6 +81,7 @@ class PlanCache:
         self._plans.clear()
         self._past.clear()
         self.variables.clear()
+        self.templates.clear()
         self._long.clear()
 
     def find(self, digest: str, scope: int, normalized: Normalized) -> Plan | None:

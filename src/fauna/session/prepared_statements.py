@@ -11,15 +11,18 @@ from fauna.bounded_cache import BoundedCache
 from fauna.errors import SqlError, error
 from fauna.parser import Parsed, ast, parse_full
 from fauna.plan.query import QueryPlan
+from fauna.plan.required_privileges import NO_REQUIRED_PRIVILEGES
 from fauna.plan.writing import InsertPlan
 from fauna.session.binding import bind_context, planned
 from fauna.session.long_planning import scanned
-from fauna.session.prepared_statement import Home, PreparedStatement
+from fauna.session.plan_cache import LONG_CHARACTERS, Template
+from fauna.session.prepared_statement import PLANS_MAX, Home, PreparedStatement
+from fauna.session.privileges.check import must_hold_all
 from fauna.session.state import State
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.writes.target_table import SystemTableWritten
 from fauna.sql.parameter_substitution import deciding, filled
-from fauna.sqltypes import NULL_TYPE, ResultColumn
+from fauna.sqltypes import NULL_TYPE
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -87,41 +90,57 @@ class PreparedStatements:
 
     def _parse(self, text: str, number: int, flags: int) -> PreparedStatement:
         session = self._session
-        parsed = scanned(session, parse_full, text, flags)
-        _must_be_preparable(parsed)
-        statement = PreparedStatement(number, text, parsed.statement, parsed.markers)
-        statement.home = session.scope.home
-        if isinstance(parsed.statement, (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)):
-            statement.columns = self._columns(parsed.statement)
-        else:
-            from fauna.session.statements.dispatch import check_privileges
-            from fauna.session.statements.show import columns_of
-
-            if isinstance(parsed.statement, (ast.Show, ast.Describe)):  # these run to find their columns
-                check_privileges(session, parsed.statement)
-            statement.columns = columns_of(session, parsed.statement)
+        key = text, session.current_scope().key, flags
+        template = session.instance.plans.templates.get(key)
+        if template is None:
+            parsed = scanned(session, parse_full, text, flags)
+            _must_be_preparable(parsed)
+            if not isinstance(parsed.statement, (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)):
+                return self._other(number, text, parsed)
+            template = self._template(parsed, key)
+        elif template.requirements.held_by is not session.security.granted_privileges:
+            must_hold_all(session, template.requirements)
+        if template.opens_tables:
+            session.transactions.must_open_tables()
+        statement = PreparedStatement(number, text, template.statement, template.param_count, template)
+        statement.home, statement.columns = session.scope.home, template.columns
         return statement
 
-    def _columns(self, statement: ast.Statement) -> tuple[ResultColumn, ...] | None:
-        context = bind_context(self._session, SlotTypes(()), None)
-        statement = filled(statement, dict.fromkeys(deciding(statement), (NULL_TYPE, None)))
+    def _other(self, number: int, text: str, parsed: Parsed) -> PreparedStatement:
+        """Prepare a statement that has no plan."""
+        from fauna.session.statements.dispatch import check_privileges
+        from fauna.session.statements.show import columns_of
+
+        session, statement = self._session, PreparedStatement(number, text, parsed.statement, parsed.markers)
+        if isinstance(parsed.statement, (ast.Show, ast.Describe)):  # these run to find their columns
+            check_privileges(session, parsed.statement)
+        statement.home, statement.columns = session.scope.home, columns_of(session, parsed.statement)
+        return statement
+
+    def _template(self, parsed: Parsed, key: tuple[str, int, int]) -> Template:
+        """Plan a statement without its parameters, and cache the outcome under `key` if it depends on nothing else."""
+        session, tree = self._session, parsed.statement
+        decisive = deciding(tree) if parsed.markers else frozenset()
+        template = Template(tree, parsed.markers, decisive, None, NO_REQUIRED_PRIVILEGES, False, BoundedCache(PLANS_MAX))
+        context = bind_context(session, SlotTypes(()), None)
         try:
-            plan = planned(self._session, context, statement)
+            plan = planned(session, context, filled(tree, dict.fromkeys(decisive, (NULL_TYPE, None))) if decisive else tree)
         except SystemTableWritten:
-            return None  # permission and handling are decided at execution
+            return template  # permission and handling are decided at execution
         except SqlError as problem:
             # Errors that depend on a parameter's type are checked again at execution.
-            if problem.errno in (1267, 1210, 1582):
-                return None
             # So are tables and columns at a time that is not known yet.
-            if context.times.moments and problem.errno in (1146, 1054):
-                return None
+            if problem.errno in (1267, 1210, 1582) or context.times.moments and problem.errno in (1146, 1054):
+                return template
             raise
-        if not isinstance(plan, QueryPlan) or plan.tables:
-            self._session.transactions.must_open_tables()
+        template.requirements, template.opens_tables = plan.requirements, not isinstance(plan, QueryPlan) or bool(plan.tables)
         if isinstance(plan, QueryPlan):
-            return None if plan.into else plan.columns
-        return plan.returning if isinstance(plan, InsertPlan) else None
+            template.columns = None if plan.into else plan.columns
+        elif isinstance(plan, InsertPlan):
+            template.columns = plan.returning
+        if not (context.volatile or context.times.moments) and len(key[0]) <= LONG_CHARACTERS and session.scope.key == key[1]:
+            session.instance.plans.templates.put(key, template)
+        return template
 
     def anonymous(self, text: str) -> PreparedStatement:
         """Return a statement of the embedded API, cached by its text."""

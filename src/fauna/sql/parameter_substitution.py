@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
 from typing import Any, Final, cast
 
 from fauna.catalog.values import text_of
+from fauna.nodes import replace
 from fauna.parser import ast
 from fauna.parser.trees import replaced, walk
 from fauna.sql.convert.timestamp import as_local_time
@@ -15,6 +15,8 @@ from fauna.sqltypes import BYTES, FLOATS, INTEGERS, Kind, SqlType, Stored
 CLOCK_FUNCTIONS: Final = ("NOW", "SYSDATE", "CURTIME", "UTC_TIME", "UTC_TIMESTAMP")
 _ROUNDING: Final = ("ROUND", "TRUNCATE")
 _KEEPING_FRACTIONS: Final = ("TIME", "TIMESTAMP", "TIMEDIFF", "TIME_TO_SEC", "UNIX_TIMESTAMP", "CONVERT_TZ")
+_LEAVES: Final = (str, int, type(None), ast.Name, ast.TableName, ast.Literal, ast.Marker)
+_DECIDING: Final = (ast.OrderItem, ast.AggregateCall, ast.Call, ast.Insert, ast.Delete, ast.SelectItem)
 _TEMPORAL: Final = {
     Kind.DATE: ast.LiteralKind.DATE,
     Kind.TIME: ast.LiteralKind.TIME,
@@ -72,8 +74,9 @@ def deciding(tree: object) -> frozenset[int]:
     NOW, the format of STR_TO_DATE and the fraction of a selected time decide a type.  RETURNING and an aggregate's LIMIT take
     no parameters."""
     found: set[int] = set()
-
-    def visit(node: object) -> None:
+    for node in walk(tree, without=_LEAVES):
+        if not isinstance(node, _DECIDING):
+            continue
         if isinstance(node, ast.OrderItem) and not isinstance(node.expr, ast.Variable):
             found.update(_alone(node.expr))
         elif isinstance(node, ast.AggregateCall):
@@ -84,10 +87,8 @@ def deciding(tree: object) -> frozenset[int]:
             found.update(_of_constant(node))
         elif isinstance(node, (ast.Insert, ast.Delete)) and node.returning:
             found.update(_below(node.returning))
-        elif isinstance(node, ast.SelectItem):
+        elif isinstance(node, ast.SelectItem) and not isinstance(node.expr, ast.Name):
             found.update(_times_in(node.expr))
-
-    replaced(tree, visit)
     return frozenset(found)
 
 
@@ -108,6 +109,4 @@ def _of_constant(node: ast.Expr) -> list[int]:
 
 
 def _below(tree: object) -> list[int]:
-    found: list[int] = []
-    replaced(tree, lambda node: found.append(node.index) if isinstance(node, ast.Marker) else None)
-    return found
+    return [node.index for node in walk(tree) if isinstance(node, ast.Marker)]
