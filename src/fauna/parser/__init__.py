@@ -81,7 +81,7 @@ class Parsed:
     naming        the indexes of the literals that are part of a column's name, as in SELECT a + 1; a plan with named result
                   columns may be shared only between texts that also agree on those
     naming_spans  the sorted offsets of the select items that are named by their text
-    computes_columns  a select list has more than names, or there is a VALUES query
+    computes_columns  a select list has a literal, or there is a VALUES query
     """
 
     statement: Statement

@@ -319,7 +319,7 @@ def _select_item(p: Stream) -> SelectItem:
     else:
         expr = operation(p, OR)
         text = item_name(p, expr, start)
-        p.computes_columns |= not isinstance(expr, Name)
+        p.computes_columns |= any(token.literal_index is not None for token in p.tokens[first : p.position])
     alias: str | None = None
     if p.token.key == "AS":
         p.advance()

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Final
 
 from fauna.ir.dialect import Dialect
 from fauna.ir.expressions import BoundSelect
 from fauna.ir.statements import Statement, Update
+from fauna.nodes import replace
 from fauna.plan.key_lookups import KeyStatement, lookup_searches
 from fauna.plan.parameters import Grouping, ShardStatement, parameters
 from fauna.plan.searches import LazySearches

@@ -14,6 +14,7 @@ from typing import Any, Final, Protocol
 
 from fauna.access.secrets.hashes import Hashes
 from fauna.errors import CONDITIONS, SqlError
+from fauna.nodes import immutable
 from fauna.plan.hidden_values import HIDING, without_value
 from fauna.shard import statement_thread
 
@@ -76,7 +77,7 @@ class NamedLocks(Protocol):
     def owner(self, name: str) -> int | None: ...
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SessionCalls:
     """The session callbacks that SQL functions may use.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import partial
 from struct import Struct
 from typing import Any, Final
@@ -14,6 +14,7 @@ import apsw
 from fauna.errors import SqlError, error
 from fauna.ir.expressions import DIRECT_MAX, BoundSelect, Const, ParamSource, SessionValue, Slot, ValueList
 from fauna.native.library import build_values
+from fauna.nodes import immutable
 from fauna.plan.context import current
 from fauna.shard.searches import Search
 from fauna.sqltypes import INT64_MAX, INT64_MIN, Stored
@@ -36,7 +37,7 @@ class ConstantRefused(Exception):
         self.problem = problem
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Parameters:
     """The parameter builder of one SQLite statement.
 
@@ -158,7 +159,7 @@ def _slot_maker(source: Slot) -> BuildOne:
     return converted
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Grouping:
     """The typed form of a grouping query, from which a cluster's row store writes it for MariaDB.  sources: its parameters."""
 
@@ -166,7 +167,7 @@ class Grouping:
     sources: Sequence[ParamSource]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ShardStatement:
     """A SQLite statement with its parameters.
 

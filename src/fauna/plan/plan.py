@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Literal
 
+from fauna.nodes import immutable
 from fauna.plan.parameters import BuildOne, ShardStatement
 from fauna.plan.query import QueryPlan
 from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan, RowwiseUpdatePlan, UpdatePlan
@@ -13,7 +14,7 @@ from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan, Rowwis
 MomentKind = Literal["POINT", "START", "END", "NOW", "LATEST"]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Moment:
     """A time that a statement names with FOR SYSTEM_TIME.
 
@@ -40,7 +41,7 @@ class Moment:
 Plan = QueryPlan | InsertPlan | UpdatePlan | RowwiseUpdatePlan | DeletePlan | RowwiseDeletePlan
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CachedPlan:
     """A plan with everything besides the statement's digest that it depends on.
 

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any, Final
 
+from fauna.nodes import immutable
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement, Supply
 from fauna.plan.required_privileges import NO_REQUIRED_PRIVILEGES, RequiredPrivileges
 from fauna.sqltypes import ResultColumn, Stored
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SortKey:
     """A sort key.  of_all: maps the texts of column `position` to values that sort like them.  NULL comes first."""
 
@@ -22,7 +23,7 @@ class SortKey:
     descending: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ShortSort:
     """A query whose result, if short, FaunaDB sorts itself: SQLite would call back for each row's sort key and carry the
     rows through its sorter.  Measured for 100 rows of 120 characters: 65 µs instead of 180.
@@ -38,7 +39,7 @@ class ShortSort:
     in_c: Any
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class LockedRows:
     """The rows of a table that a locking read locks.  `find` selects their rowids in its first column; with several shards
     it selects those of all tables, in order.
@@ -57,7 +58,7 @@ TAKEN: Final = "taken:"
 """The prefix, before a table's SQL alias, of the session value with the rowids that an `InnerLock` has locked there."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class QueryPlan:
     """The plan of a SELECT.
 
@@ -111,7 +112,7 @@ class QueryPlan:
         return sent + skipped if isinstance(skipped, int) else sent
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class InnerLock:
     """A SELECT with a locking clause that is part of a statement: its rows are locked before the statement runs.
 

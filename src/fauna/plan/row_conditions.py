@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Final
 
 from fauna.catalog.schema import Column
@@ -11,6 +11,7 @@ from fauna.catalog.sqlite.columns import column_class, column_collation
 from fauna.ir import operations as o
 from fauna.ir.ciphertext import searched
 from fauna.ir.expressions import ColumnRef, Const, Op, SessionValue, Slot, Typed, ValueList
+from fauna.nodes import replace
 from fauna.sqltypes import BOOL_TYPE, CHARS, INTEGERS, NUMERIC
 
 Resolve = Callable[[ColumnRef], ColumnRef | None]

@@ -11,10 +11,10 @@ depends neither on statement text nor on the kind of shard.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import Final
 
 from fauna.catalog.placement import SINGLE_SHARD
+from fauna.nodes import immutable
 from fauna.plan.context import current
 from fauna.plan.distribution import Distribution, Gather, Input, Route
 from fauna.plan.parameters import ShardStatement, Supply
@@ -22,12 +22,12 @@ from fauna.plan.writing import ChangePlan, DeletePlan, UpdatePlan
 from fauna.sqltypes import Stored
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OnOneShard:
     shard: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class GatherFrom:
     """A fetch, and the shards that may have rows for it."""
 
@@ -35,7 +35,7 @@ class GatherFrom:
     shards: Sequence[int]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class GatherAndFinish:
     """A scatter-gather step.  final, by_row, inputs: as in `Distribution`."""
 
@@ -45,7 +45,7 @@ class GatherAndFinish:
     inputs: tuple[Input, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class WriteOnShards:
     """A write step.  copies: the shards hold the same rows, which count once."""
 

@@ -14,13 +14,14 @@ from __future__ import annotations
 
 from collections import ChainMap, defaultdict
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Final, Protocol
 
 from fauna.catalog.sqlite.columns import ROWID, storage_class
 from fauna.ir import expressions as e
 from fauna.ir import operations as o
 from fauna.ir.expressions import BoundQuery, BoundSelect, ColumnRef, Op, QueryOp, TableSource, Typed
+from fauna.nodes import replace
 from fauna.plan.row_conditions import NUMBERS, Resolve, Term, columns_in, domain, implied_by, is_decrypted, term_of
 from fauna.sqltypes import BOOL_TYPE
 

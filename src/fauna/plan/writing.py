@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any
 
 from fauna.catalog.schema import Column, Table
 from fauna.ir.expressions import Typed
 from fauna.ir.statements import Delete, Update
+from fauna.nodes import immutable
 from fauna.plan.distribution import Distribution, Route
 from fauna.plan.parameters import Parameters, ShardStatement
 from fauna.plan.placement import CrossShardKey, RowMove, RowPlace, Spread
@@ -19,7 +20,7 @@ from fauna.shard.searches import Search
 from fauna.sqltypes import ResultColumn, Stored
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RowProgram:
     """A row of VALUES: the columns' stored values as parameters; `evaluate` computes them first if an expression needs the
     engine.
@@ -33,7 +34,7 @@ class RowProgram:
     nodes: tuple[Typed, ...] = ()  # the values, unless a default or a check reads the whole row
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SelectedRows:
     """The rows of INSERT … SELECT: a counter column, followed by the values to write.
 
@@ -49,7 +50,7 @@ class SelectedRows:
     in_turn: InTurn | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RowQuery:
     """A query about one row that is being written.  It may read other tables on any shard.
 
@@ -59,7 +60,7 @@ class RowQuery:
     distribution: Distribution | None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class InTurn:
     """The values and conditions of a write that are computed just before each row is written: see `sql.bind.writes.in_turn`.
 
@@ -72,7 +73,7 @@ class InTurn:
     limit_at: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ViewCheck:
     """WITH CHECK OPTION: `query` returns a row if the written row is still in the view.
 
@@ -85,7 +86,7 @@ class ViewCheck:
     joined: tuple[int, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class UpsertByRow:
     """ON DUPLICATE KEY UPDATE as a lookup followed by an INSERT or an UPDATE: for triggers, which have to see both rows
     before anything is written, and for updates that concern other shards.
@@ -103,7 +104,7 @@ class UpsertByRow:
     parents: tuple[tuple[ParentCheck, ...], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class KeyLookup:
     """The query for the rowids that have a value of a unique key.  columns: its parameters, by lower-case name."""
 
@@ -112,7 +113,7 @@ class KeyLookup:
     search: Search
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Upsert:
     """ON DUPLICATE KEY UPDATE.
 
@@ -137,7 +138,7 @@ class Upsert:
     by_row: UpsertByRow | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Replacement:
     """The deletion of conflicting rows for REPLACE.
 
@@ -157,7 +158,7 @@ class Replacement:
     policy_check: RowQuery | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class InsertPlan:
     """The plan of INSERT and REPLACE.
 
@@ -227,7 +228,7 @@ class InsertPlan:
         return not (self.ignore or special) and self.returning is None and self.view_check is None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class UpdatePlan:
     """UPDATE of one table in one statement: counts come from `um()`, called once per matching row.
 
@@ -255,7 +256,7 @@ class UpdatePlan:
     path: list[Any] = field(default_factory=list, compare=False)  # the function that runs it, once chosen
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TargetUpdate:
     """A target table of an UPDATE by rowid.  From column `first` on, the select returns the rowid and the new `columns`.
 
@@ -285,7 +286,7 @@ class TargetUpdate:
     needs_old_row: bool = True  # False if the row stays in place, no update is skipped, and its AFTER triggers name only NEW
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TargetDelete:
     """A target table of a DELETE by rowid, which the select returns at `position`."""
 
@@ -297,7 +298,7 @@ class TargetDelete:
     triggered: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RowwiseUpdatePlan:
     """UPDATE of several tables, or with ORDER BY/LIMIT, subqueries or triggers: rows are found first, then written by rowid.
 
@@ -318,7 +319,7 @@ class RowwiseUpdatePlan:
     path: list[Any] = field(default_factory=list, compare=False)  # the function that runs it, once chosen
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DeletePlan:
     table: Table
     statement: ShardStatement
@@ -334,7 +335,7 @@ class DeletePlan:
     path: list[Any] = field(default_factory=list, compare=False)  # the function that runs it, once chosen
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RowwiseDeletePlan:
     """DELETE from several tables, or with ORDER BY/LIMIT or triggers: the select gives one rowid per target.
 

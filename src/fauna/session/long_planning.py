@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.plan.context import SessionCalls, SizeLimits, StatementContext, current, using
+from fauna.plan.context import SessionCalls, StatementContext, current, size_limits, using
 from fauna.session.statement import Statement
 from fauna.shard.interrupt import Watch
 from fauna.shard.supervisor import supervised_after
@@ -51,7 +51,7 @@ def own_context(session: State) -> AbstractContextManager[None]:
         return nullcontext()
     context = StatementContext(
         scope.strict, scope.division_by_zero, scope.dates, user_variables=variables.user_defined,
-        limits=SizeLimits(variables.values["group_concat_max_len"], variables.values["max_allowed_packet"]),
+        limits=size_limits(variables.values["group_concat_max_len"], variables.values["max_allowed_packet"]),
         session=SessionCalls(session.now, session.watch.stop_reason, lambda: not statement.inline),
     )  # fmt: skip
     return using(context)

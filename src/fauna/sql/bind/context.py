@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from fauna.access.subjects import Subject
 from fauna.catalog.schema import Catalog, Table
 from fauna.ir.expressions import BoundQuery
-from fauna.nodes import immutable
+from fauna.nodes import immutable, replace
 from fauna.parser import ast
 from fauna.plan.compiler import Compiler
 from fauna.plan.program_functions import ProgramFunction

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
 from typing import Any, Final
 
 from fauna.catalog.expressions import with_sequences_in
 from fauna.catalog.schema import Column, Table
 from fauna.errors import error, unsupported
 from fauna.ir.expressions import ColumnRef, Const, Typed
+from fauna.nodes import replace
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql import parameter_substitution

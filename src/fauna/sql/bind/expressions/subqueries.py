@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from fauna.errors import error, unsupported
 from fauna.ir.expressions import (
     VARYING_CALL,
@@ -26,6 +24,7 @@ from fauna.ir.expressions import (
     is_volatile_call,
 )
 from fauna.ir.operations import Among, AnyRow, Case, Comparison, Exists, Extreme, InSubquery, OneValue, OnlyValue
+from fauna.nodes import replace
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder

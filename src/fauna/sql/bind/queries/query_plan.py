@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 from types import NoneType
 from typing import Final
 
@@ -24,6 +23,7 @@ from fauna.ir.expressions import (
     TableSource,
 )
 from fauna.ir.operations import Count
+from fauna.nodes import replace
 from fauna.parser import ast
 from fauna.parser.query import counts_found_rows
 from fauna.plan.parameters import value_of

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import partial
 
 from fauna.catalog.schema import Table, View
@@ -10,6 +9,7 @@ from fauna.errors import error
 from fauna.ir.expressions import BoundSelect, DerivedSource, OutputColumn, Source, TableSource, Typed, has_query
 from fauna.ir.row_statements import DeleteRow
 from fauna.ir.statements import Delete, Matching
+from fauna.nodes import replace
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.plan.plan import Plan

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -33,6 +32,7 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.operations import CallbackFunction, Converted
 from fauna.ir.row_statements import DeleteDuplicates, Insert, ReadIdentical, ReadKey, ReadReturned, UpdateRow
+from fauna.nodes import replace
 from fauna.parser import ast
 from fauna.parser.ast.triggers import RowEvent
 from fauna.parser.trees import walk
@@ -137,7 +137,8 @@ class InsertBinder:
         named = self._named_columns()
         # In the order of the statement: values are converted, and warned about, in that order.
         given = [c for c in named if not c.generated]
-        written = given + [c for c in table.columns if not c.generated and c not in given]
+        numbers = {c.number for c in given}
+        written = given + [c for c in table.columns if not c.generated and c.number not in numbers]
         rows, selected = self._rows(named, written)
         auto_column = table.auto_column
         auto = next((i for i, c in enumerate(written) if c is auto_column), -1)
@@ -211,17 +212,17 @@ class InsertBinder:
         for parts in self.statement.qualified:
             if not self.target.matches_qualifier(parts):
                 raise error("BAD_FIELD", ".".join(parts), "INSERT INTO")
-        named: list[Column] = []
+        named: dict[int, Column] = {}
         for name in self.statement.columns:
             column = self.target.column(name)
             if column is None:
                 raise error("BAD_FIELD", name, "INSERT INTO")
-            if column in named:
+            if column.number in named:
                 raise error("FIELD_SPECIFIED_TWICE", column.name)
-            named.append(column)
+            named[column.number] = column
             if self.statement.query is None:
                 self._assigns(column)
-        return named
+        return list(named.values())
 
     def _assigns(self, column: Column) -> None:
         for privilege in ("INSERT", "UPDATE") if self.statement.on_duplicate else ("INSERT",):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 from functools import partial
 from itertools import combinations
 
@@ -26,6 +25,7 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.row_statements import UpdateRow
 from fauna.ir.statements import Matching, NewValues, Sets, Update
+from fauna.nodes import replace
 from fauna.parser import ast
 from fauna.parser.ast.routines import NoArgument
 from fauna.parser.trees import walk
