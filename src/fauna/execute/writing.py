@@ -201,7 +201,7 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
         params = assignments(plan.select.params, args, run.supply)  # the read builds them again, with their warnings
     finally:
         run.context.muted = muted
-    rows = _committed_rows(run, plan, args, params) if run.semi_consistent else None
+    rows: Iterable[Row] | None = _committed_rows(run, plan, args, params) if run.semi_consistent else None
     if rows is None:
         rows = _rows_of(run, plan, args)
     matched = changed = 0

@@ -1,4 +1,4 @@
-"""The plan cache is bounded by the size of its plans as well as their number."""
+"""The plan cache is shared by all sessions, and bounded by the size of its plans as well as their number."""
 
 from __future__ import annotations
 
@@ -7,6 +7,9 @@ from fauna.plan.parameters import ShardStatement, parameters
 from fauna.plan.plan import CachedPlan, Plan
 from fauna.plan.query import QueryPlan
 from fauna.session.plan_cache import LONG_CHARACTERS_MAX, PlanCache
+from fauna.sqltypes import BIGINT_TYPE
+from tests.unit.session.conftest import Open
+from tests.unit.session.running import run_on
 
 
 def plan() -> Plan:
@@ -29,3 +32,15 @@ def test_a_plan_for_a_long_value_is_not_kept() -> None:
     cache = PlanCache(10)
     cache.add("select ?", 1, CachedPlan(plan(), ((0, "x" * 1_000_000),)))
     assert cache.find("select ?", 1, Normalized("select ?", ("x" * 1_000_000,), "")) is None
+
+
+def test_a_text_that_is_prepared_again_keeps_its_plan_until_its_table_changes(open_session: Open) -> None:
+    one, other, text = open_session(), open_session(), "SELECT * FROM t WHERE id = ?"
+    run_on(one, "CREATE TABLE t (id INT PRIMARY KEY)")
+    first = one.prepare(text)
+    one.execute_prepared(first.statement_id, [(BIGINT_TYPE, 1)], inline=False)
+    assert other.prepare(text).last_plan is first.last_plan is not None
+    run_on(one, "ALTER TABLE t ADD v INT")
+    assert [column.name for column in other.prepare(text).columns or ()] == ["id", "v"]
+    run_on(other, "CREATE TEMPORARY TABLE t (id INT, own INT)")
+    assert [[column.name for column in each.prepare(text).columns or ()] for each in (other, one)] == [["id", "own"], ["id", "v"]]

@@ -14,8 +14,12 @@ import pytest
 from fauna import database
 from fauna.database import Database
 from fauna.link.exceptions import OperationalError
+from fauna.session import triggers
+from fauna.session.session import Session
 from fauna.settings import Settings
+from fauna.sqltypes import MustMove
 from tests.harness import Server
+from tests.unit.session.running import ask, run_on
 
 SHARDS = pytest.mark.parametrize("shards", [1, 3])
 
@@ -239,3 +243,32 @@ def test_a_function_uses_the_table_that_is_replaced(server: Server) -> None:
         with pytest.raises(pymysql.MySQLError, match="1093"):
             cursor.execute("CREATE OR REPLACE TABLE a SELECT f() AS n")
         assert cursor.execute("SELECT * FROM a") == 0
+
+
+@pytest.mark.parametrize(
+    ("last", "moves"),
+    [("SET @done = 1", False), ("INSERT INTO log (n) SELECT 1 FROM t WHERE id < 0", True)],
+    ids=["stays", "moves"],
+)
+def test_a_short_statement_runs_on_the_event_loop_and_a_move_does_nothing_twice(
+    session: Session, monkeypatch: pytest.MonkeyPatch, last: str, moves: bool
+) -> None:
+    monkeypatch.setattr(triggers, "_INLINE_S", 60)
+    for sql in (
+        "CREATE TABLE t (id INT PRIMARY KEY, v INT)",
+        "CREATE TABLE log (id INT AUTO_INCREMENT PRIMARY KEY, n INT)",
+        "INSERT INTO t VALUES (1, 0)",
+        "SET @n = 0",
+        f"CREATE TRIGGER a AFTER UPDATE ON t FOR EACH ROW BEGIN SET @n = @n + 1; INSERT INTO log (n) VALUES (@n); {last}; END",
+    ):
+        run_on(session, sql)
+    update, moved = "UPDATE t SET v = v + 1 WHERE id = 1", []
+    for _ in range(4):
+        try:
+            result = session.execute(update, inline=True)
+        except MustMove:
+            moved.append(True)
+            result = session.execute(update, inline=False)
+        result.durable.wait()
+    assert len(moved) == 4 if moves else len(moved) < 4
+    assert ask(session, "SELECT id, n FROM log ORDER BY id") == [(n, n) for n in range(1, 5)]
