@@ -17,7 +17,7 @@ from fauna.rowstore.table_names import TABLE_NAME
 from fauna.rowstore.tables import RemoteTable, RowAccess
 from fauna.shard.shard import Params
 from fauna.shard.sqlite.connection import Configure, Guard
-from fauna.shard.sqlite.skip_locked import FreeRows
+from fauna.shard.sqlite.skip_locked import register_free_rows
 from fauna.shard.sqlite_files import connect_to_scratch
 
 _IN_QUERY: Final = re.compile(r"\bIN [( ]*(?:SELECT|WITH|VALUES)\b")
@@ -48,7 +48,7 @@ class Engine:
         connection.create_scalar_function("fauna_long", guard.meet_long_row, 0)
         for name in ("fauna_hold", "fauna_leave"):  # MariaDB has locked the row already
             connection.create_scalar_function(name, lambda *row: 0, 2)
-        FreeRows(connection)
+        register_free_rows(connection)
         configure(connection)
         connection.create_scalar_function("fauna_replaying", partial(getattr, guard, "replaying"), 0)
         guard.install(connection, _STEPS)

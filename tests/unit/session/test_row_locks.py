@@ -301,3 +301,26 @@ def test_only_a_rollback_to_the_start_frees_locks(stocked, before, is_free):
         bob: UPDATE stock SET n = NULL WHERE id = 1{"" if is_free else " => 1205"}
         ann: ROLLBACK
     """)
+
+
+@pytest.mark.parametrize(
+    "claim",
+    [
+        "SELECT stock.id FROM stock JOIN staged USING (id) ORDER BY 1 LIMIT 1 FOR UPDATE OF stock SKIP LOCKED",
+        "SELECT id FROM stock WHERE id IN (SELECT id FROM staged) ORDER BY 1 LIMIT 1 FOR UPDATE SKIP LOCKED",
+    ],
+)
+def test_skip_locked_reads_the_committed_rows_of_a_table_that_it_does_not_lock(stocked, claim):
+    stocked.tell(f"""
+        ann: ROLLBACK
+        ann: BEGIN
+        ann: {claim} => [(199,)]
+        ann: INSERT INTO staged VALUES (1)
+        ann: DELETE FROM staged WHERE id = 200
+        bob: BEGIN
+        bob: UPDATE stock SET n = 1 WHERE id = 2
+        bob: {claim} => [(200,)]
+        ann: SELECT n FROM stock WHERE id = 200 FOR UPDATE NOWAIT => 1205
+        bob: ROLLBACK
+        ann: ROLLBACK
+    """)

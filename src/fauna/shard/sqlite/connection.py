@@ -24,7 +24,7 @@ from fauna.shard.interrupt import Watch
 from fauna.shard.sqlite.fastpath_reader import PacketReader
 from fauna.shard.sqlite.page_caches import PageCache
 from fauna.shard.sqlite.settings import EngineSettings
-from fauna.shard.sqlite.skip_locked import FreeRows
+from fauna.shard.sqlite.skip_locked import register_free_rows
 from fauna.shard.sqlite.statement_stats import report_all_stats
 from fauna.shard.sqlite_files import connect, connect_to_view, spill_to_files
 from fauna.shard.work_meter import WorkMeter, work_meter_of
@@ -312,7 +312,7 @@ def open_connection(
         # Only the current image locks rows, and it replaces these functions.
         connection.create_scalar_function("fauna_hold", lambda *row: 1, 2)
         connection.create_scalar_function("fauna_leave", lambda *row: 0, 2)
-        FreeRows(connection)
+        register_free_rows(connection)
         configure(connection)
         if writer:
             connection.create_scalar_function("fauna_replaying", partial(getattr, guard, "replaying"), 0)

@@ -14,7 +14,7 @@ from fauna.shard.shard import Params
 from fauna.shard.sqlite.connection import Configure, Guard, Handle
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.reader_pool import AnyRows, StreamRows, run_streamed
-from fauna.shard.sqlite.skip_locked import FreeRows
+from fauna.shard.sqlite.skip_locked import register_free_rows
 from fauna.shard.sqlite.statement_stats import report_all_stats
 from fauna.shard.sqlite_files import connect_to_scratch
 from fauna.sqltypes import Row
@@ -40,7 +40,7 @@ class SqliteScratch:
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DDL, 0)
         guard = Guard(connection)
-        FreeRows(connection)
+        register_free_rows(connection)
         configure(connection)
         guard.install(connection, _STEPS)
         report_all_stats(connection, lambda stats: guard.worked(stats._replace(rows_scanned=0)))  # those are the shards' rows

@@ -21,7 +21,6 @@ from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.shapes import read_shape
-from fauna.shard.sqlite.skip_locked import FreeRows
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.shard.sqlite.transactions.locks import Table
 from fauna.shard.sqlite.transactions.views import View
@@ -76,7 +75,6 @@ class Image:
         self.depth = 0
         self.tables: dict[str, Table] = {}
         self.rebases = 0
-        self.free = FreeRows(connection)
         self._has_unread = False
         connection.preupdate_hook(self._note)
         connection.create_scalar_function("fauna_hold", self._hold, 2)

@@ -21,6 +21,7 @@ from fauna.shard.engine_errors import EngineError, NoSuchObject, RaisedByTrigger
 from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.searches import PROBED_KEYS_MAX, Order, Params, Search
 from fauna.shard.shard import SERIALIZABLE, MatchCheck, Planned, Written
+from fauna.shard.sqlite import skip_locked
 from fauna.shard.sqlite.compile.conditions import free
 from fauna.shard.sqlite.connection import LARGE_BYTES, Mode, has_large
 from fauna.shard.sqlite.errors import translate
@@ -369,26 +370,39 @@ class Statements:
     def _lock_free(
         self, statement: Planned, params: Params, matches: Sequence[MatchCheck], shared: bool, inline: bool, refreshes: bool
     ) -> MemoryRows:
-        """Lock and read the matching rows that no other transaction holds, for SKIP LOCKED."""
+        """Lock and read the matching rows that no other transaction holds, for SKIP LOCKED.
+
+        If a table that it does not lock has uncommitted rows, it reads the latest commit instead of waiting for them."""
         transaction, image, skipped = self.branch, self._image, {each.table for each in matches}
         others = [search for search in statement.searches() if search.table not in skipped]
-        self._lock_searches(others, params, shared=True, keeps=False)
+        read: Callable[[str, Params], list[Row]] = partial(self._unlimited, inline=inline)
+        if statement.is_pure and self.would_wait(others, params, inline=inline):
+            read = partial(self._all_latest, tables={*statement.tables, *skipped}, inline=inline)
+            with self._mutex:
+                for search in others:
+                    transaction.await_rows(image.table(search.table), (), shared=True)  # keeps DDL out
+        else:
+            self._lock_searches(others, params, shared=True, keeps=False)
         locked: dict[str, list[Any] | None] = {}
         with self._mutex:
             for name in skipped:
                 users = [each for each in image.table(name).users.values() if each.owner is not transaction]
                 keys = [key for each in users for key in (*each.rows, *(() if shared else each.shares)) if type(key) is int]
                 locked[name] = None if any(each.is_whole for each in users) else keys
-        with image.free.all_but(lambda name: locked.get(name, ())):
+        with skip_locked.all_but(lambda name: locked.get(name, ())):
             if matches[0].looks:
-                return MemoryRows(self._unlimited(statement.sql, params, inline=inline))
-            found = [(each.table, self._unlimited(each.sql, each.params, inline=inline)) for each in matches]
+                return MemoryRows(read(statement.sql, params))
+            found = [(each.table, read(each.sql, each.params)) for each in matches]
         taken: dict[str, set[Any]] = {name: set() for name in skipped}
         for name, rows in found:
             self._lock_found(name, rows, shared, refreshes)
             taken[name].update([row[0] for row in rows if row[0] is not None])
-        with image.free.only(taken.__getitem__):
-            return MemoryRows(self._unlimited(statement.sql, params, inline=inline))
+        with skip_locked.only(taken.__getitem__):
+            return MemoryRows(read(statement.sql, params))
+
+    def _all_latest(self, sql: str, params: Params, *, tables: Collection[str], inline: bool) -> list[Row]:
+        with closing(self._latest(sql, params, tables, inline)) as rows:
+            return list(rows)
 
     def finds(self, lookup: Planned, params: Params, claims: Sequence[Hashable] = (), *, inline: bool) -> bool:
         def work() -> bool:

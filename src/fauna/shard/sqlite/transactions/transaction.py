@@ -145,7 +145,8 @@ class Transaction:
     def weight(self) -> int:
         if self.is_alone:
             return 0
-        return sum([1 + len(each.changes) + each.is_whole * len(self.changes) for each in self.footprints.values()])
+        changes = sum([len(each.changes) + each.is_whole * len(self.changes) for each in self.footprints.values()])
+        return changes + len({table.name for table in self.footprints})
 
     @property
     def lock_wait(self) -> LockWait | None:
