@@ -1,14 +1,17 @@
 /* Kernels for lists of row changes: measuring, encoding and sealing them, and applying them to a connection.
 
    A change is a tuple (table, key, old row or None, new row or None); see fauna.shard.sqlite.transactions.changes. */
+#include "changes.h"
+
+#include <math.h>
+
 #include "binding.h"
 #include "callback.h"
 #include "digest.h"
 #include "images.h"
 
 enum { TABLE, KEY, OLD, NEW };
-enum { INSERT = 1, UPDATE = 2, DELETE = 3 };                         /* as blocks number them */
-enum { DELETES = -1, INSERTS = -2, PUTS = -3, SETS_ALL = -4, MASK_BITS = 62 }; /* as `RowWriter` numbers its statements */
+enum { CONSTRAINT = 19, CONSTRAINT_DATATYPE = 3091 }; /* SQLite's error codes */
 
 static PyObject *wrong(const char *usage) {
   PyErr_SetString(PyExc_TypeError, usage);
@@ -175,32 +178,85 @@ static long long statement_code(PyObject *from, PyObject *to, int forced) {
   return mask;
 }
 
-/* Run (statement, positions): each parameter is the row's value at that position, or the key for a negative one. */
-static int run(PyObject *prepared, PyObject *key, PyObject *row, int forced) {
-  sqlite3_stmt *statement = PyCapsule_GetPointer(PyTuple_GetItem(prepared, 0), "statement");
-  PyObject *positions = PyTuple_GetItem(prepared, 1);
-  if (statement == NULL || positions == NULL) return 0;
+PyObject *statement_for(PyObject *statements, PyObject *table, long long code) {
+  PyObject *wanted = Py_BuildValue("OL", table, code), *prepared = wanted == NULL ? NULL : PyObject_GetItem(statements, wanted);
+  Py_XDECREF(wanted);
+  return prepared;
+}
+
+int run_bound(sqlite3_stmt *statement, int is_bound, int is_long, int rows) {
   sqlite3 *database = sqlite3_db_handle(statement);
-  int pointers = 0, large = 0, done = 1, code;
-  for (Py_ssize_t i = 0; done && i < PyTuple_Size(positions); i++) {
-    Py_ssize_t at = PyLong_AsSsize_t(PyTuple_GetItem(positions, i));
-    PyObject *value = at < 0 ? key : PyTuple_GetItem(row, at);
-    done = value != NULL && bind_value(statement, (int)i + 1, value, &pointers);
-    large |= done && is_large(value);
-  }
-  if (done && large) {
+  int code = 0;
+  if (is_bound && is_long) {
     Py_BEGIN_ALLOW_THREADS
     code = sqlite3_step(statement);
     Py_END_ALLOW_THREADS
-  } else code = done ? sqlite3_step(statement) : SQLITE_OK;
-  done = code == SQLITE_DONE && !PyErr_Occurred();
-  if (!done) raise_failure(database);
-  else if (!forced && sqlite3_changes64(database) != 1) done = 0, PyErr_SetString(PyExc_LookupError, "a changed row is missing");
+  } else if (is_bound) code = sqlite3_step(statement);
+  if (PyErr_Occurred()) code = 0;
+  else if (code != SQLITE_DONE) code = sqlite3_extended_errcode(database), raise_failure(database);
+  else if (rows && sqlite3_changes64(database) != rows) code = 0, PyErr_SetString(PyExc_LookupError, "a changed row is missing");
   PyObject *problem = PyErr_GetRaisedException();
   sqlite3_reset(statement);
-  if (pointers) sqlite3_clear_bindings(statement);
+  sqlite3_clear_bindings(statement);
   PyErr_SetRaisedException(problem);
-  return done;
+  return code;
+}
+
+/* Run a statement for `count` changes from `at` on, with the `version` of their rows. Return what `run_bound` does. */
+static int run(PyObject *prepared, PyObject *changes, Py_ssize_t at, int count, int version, int forced) {
+  sqlite3_stmt *statement = PyCapsule_GetPointer(PyTuple_GetItem(prepared, 0), "statement");
+  PyObject *positions = PyTuple_GetItem(prepared, 1);
+  if (statement == NULL || positions == NULL) return 0;
+  int pointers = 0, large = 0, done = 1, number = 0;
+  for (Py_ssize_t width = PyTuple_Size(positions), end = at + count; done && at < end; at++) {
+    PyObject *change = PyList_GetItem(changes, at), *row = PyTuple_GetItem(change, version);
+    for (Py_ssize_t i = 0; done && i < width; i++) {
+      Py_ssize_t position = PyLong_AsSsize_t(PyTuple_GetItem(positions, i));
+      PyObject *value = position < 0 ? PyTuple_GetItem(change, KEY) : PyTuple_GetItem(row, position);
+      done = value != NULL && bind_value(statement, ++number, value, &pointers);
+      large |= done && is_large(value);
+    }
+  }
+  return run_bound(statement, done, large, forced ? 0 : count);
+}
+
+/* Return whether a whole group of insertions into one table begins at `at`. */
+static int is_group(PyObject *changes, Py_ssize_t at) {
+  if (PyList_Size(changes) - at < GROUP_ROWS) return 0;
+  PyObject *table = PyTuple_GetItem(PyList_GetItem(changes, at), TABLE);
+  for (int i = 0; i < GROUP_ROWS; i++) {
+    PyObject *change = PyList_GetItem(changes, at + i);
+    if (!PyTuple_CheckExact(change) || PyTuple_Size(change) != 4) return 0;
+    if (PyTuple_GetItem(change, TABLE) != table || PyTuple_GetItem(change, OLD) != Py_None) return 0;
+  }
+  return 1;
+}
+
+/* Apply changes from `*at` on, and move it past them. Return what `run_bound` does, also at one that has no statement. */
+static int apply_from(PyObject *changes, Py_ssize_t *at, int backward, int forced, PyObject *statements) {
+  while (*at < PyList_Size(changes)) {
+    PyObject *change = change_at(changes, *at);
+    if (change == NULL) return 0;
+    int from = backward ? NEW : OLD, to = backward ? OLD : NEW, count = 1;
+    long long code = statement_code(PyTuple_GetItem(change, from), PyTuple_GetItem(change, to), forced);
+    if (code != 0) {
+      PyObject *table = PyTuple_GetItem(change, TABLE), *prepared = NULL;
+      if (code == INSERTS && !backward && is_group(changes, *at)) {
+        if ((prepared = statement_for(statements, table, INSERTS_GROUP)) == NULL) return 0;
+        if (prepared == Py_None) Py_CLEAR(prepared);
+        else count = GROUP_ROWS;
+      }
+      if (prepared == NULL && (prepared = statement_for(statements, table, code)) == NULL) return 0;
+      int is_left = prepared == Py_None;
+      int outcome = is_left ? SQLITE_DONE : run(prepared, changes, *at, count, code == DELETES ? from : to, forced);
+      if (count > 1 && (outcome & 255) == CONSTRAINT) /* INSERT OR FAIL keeps the earlier rows, unless a trigger has failed */
+        *at += sqlite3_changes64(sqlite3_db_handle(PyCapsule_GetPointer(PyTuple_GetItem(prepared, 0), "statement")));
+      Py_DECREF(prepared);
+      if (is_left || outcome != SQLITE_DONE) return outcome;
+    }
+    *at += count;
+  }
+  return SQLITE_DONE;
 }
 
 static PyObject *apply_changes(PyObject *module, PyObject *arguments) {
@@ -209,22 +265,79 @@ static PyObject *apply_changes(PyObject *module, PyObject *arguments) {
   Py_ssize_t at;
   int backward, forced;
   if (!PyArg_ParseTuple(arguments, "O!nppO", &PyList_Type, &changes, &at, &backward, &forced, &statements)) return NULL;
-  for (; at < PyList_Size(changes); at++) {
-    PyObject *change = change_at(changes, at);
-    if (change == NULL) return NULL;
-    PyObject *from = PyTuple_GetItem(change, backward ? NEW : OLD), *to = PyTuple_GetItem(change, backward ? OLD : NEW);
-    long long code = statement_code(from, to, forced);
-    if (code == 0) continue;
-    PyObject *wanted = Py_BuildValue("OL", PyTuple_GetItem(change, TABLE), code);
-    PyObject *prepared = wanted == NULL ? NULL : PyObject_GetItem(statements, wanted);
-    Py_XDECREF(wanted);
-    int is_left = prepared == Py_None;
-    int done = prepared != NULL && (is_left || run(prepared, PyTuple_GetItem(change, KEY), to == Py_None ? from : to, forced));
-    Py_XDECREF(prepared);
-    if (!done) return NULL;
-    if (is_left) break;
+  return apply_from(changes, &at, backward, forced, statements) == SQLITE_DONE ? PyLong_FromSsize_t(at) : NULL;
+}
+
+static PyObject *insert_changes(PyObject *module, PyObject *arguments) {
+  (void)module;
+  PyObject *changes, *statements;
+  Py_ssize_t at = 0;
+  if (!PyArg_ParseTuple(arguments, "O!O", &PyList_Type, &changes, &statements)) return NULL;
+  int outcome = apply_from(changes, &at, 0, 0, statements);
+  if ((outcome & 255) == CONSTRAINT && outcome != CONSTRAINT_DATATYPE) PyErr_Clear();
+  return PyErr_Occurred() ? NULL : PyLong_FromSsize_t(at);
+}
+
+/* --- new rows ------------------------------------------------------------------------------------------------------- */
+
+/* Return whether a column stores the value as it is. `type` is the first letter of its type in a STRICT table, or K for the rowid. */
+static int is_stored_as_given(PyObject *value, char type) {
+  PyTypeObject *given = Py_TYPE(value);
+  int overflow = 0;
+  if (given == &PyLong_Type) return PyLong_AsLongLongAndOverflow(value, &overflow), !overflow && (type == 'I' || type == 'K' || type == 'A');
+  if (given == &PyUnicode_Type) {
+    if (PyUnicode_AsUTF8AndSize(value, NULL) != NULL) return type == 'T' || type == 'A';
+    PyErr_Clear();
+    return 0;
   }
-  return PyLong_FromSsize_t(at);
+  if (given == &PyFloat_Type) {
+    double number = PyFloat_AsDouble(value);
+    return (type == 'R' || type == 'A') && !isnan(number) && !(number == 0 && signbit(number));
+  }
+  return given == &PyBytes_Type ? type == 'B' || type == 'A' : value == Py_None && type != 'K';
+}
+
+/* Return the stored row for these parameters. NULL without an exception: SQLite would store something else. */
+static PyObject *stored_row(PyObject *given, PyObject *places, const char *types, long long rowid) {
+  int is_tuple = PyTuple_CheckExact(given);
+  PyObject *(*item)(PyObject *, Py_ssize_t) = is_tuple ? PyTuple_GetItem : PyList_GetItem;
+  Py_ssize_t width = PyTuple_Size(places), count = is_tuple ? PyTuple_Size(given) : PyList_Check(given) ? PyList_Size(given) : 0;
+  int is_row = is_tuple && count == width;
+  for (Py_ssize_t i = 0; i < width; i++) {
+    Py_ssize_t at = PyLong_AsSsize_t(PyTuple_GetItem(places, i));
+    if (at >= count || (at >= 0 && !is_stored_as_given(item(given, at), types[i]))) return NULL;
+    is_row &= at == i;
+  }
+  if (is_row) return Py_NewRef(given);
+  PyObject *row = PyTuple_New(width);
+  for (Py_ssize_t i = 0; row != NULL && i < width; i++) {
+    Py_ssize_t at = PyLong_AsSsize_t(PyTuple_GetItem(places, i));
+    PyObject *value = at < 0 ? PyLong_FromLongLong(rowid) : Py_NewRef(item(given, at));
+    if (value == NULL || PyTuple_SetItem(row, i, value) < 0) Py_CLEAR(row);
+  }
+  return row;
+}
+
+static PyObject *changes_of_rows(PyObject *module, PyObject *arguments) {
+  (void)module;
+  PyObject *table, *rows, *places;
+  const char *types;
+  Py_ssize_t at, width;
+  long long rowid;
+  if (!PyArg_ParseTuple(arguments, "OO!nO!s#L", &table, &PyList_Type, &rows, &at, &PyTuple_Type, &places, &types, &width, &rowid))
+    return NULL;
+  const char *key = strchr(types, 'K');
+  if (key == NULL || width != PyTuple_Size(places) || at < 0) return wrong("each column needs a place and a type, and one is the rowid");
+  PyObject *changes = PyList_New(0), *row;
+  while (changes != NULL && at < PyList_Size(rows) && (row = stored_row(PyList_GetItem(rows, at++), places, types, rowid++)) != NULL) {
+    PyObject_GC_UnTrack(row); /* it has only plain values */
+    PyObject *change = PyTuple_Pack(4, table, PyTuple_GetItem(row, key - types), Py_None, row);
+    if (change == NULL || PyList_Append(changes, change) < 0) Py_CLEAR(changes);
+    Py_XDECREF(change);
+    Py_DECREF(row);
+  }
+  if (PyErr_Occurred()) Py_CLEAR(changes);
+  return changes;
 }
 
 static PyMethodDef functions[] = {
@@ -233,6 +346,8 @@ static PyMethodDef functions[] = {
     {"seal_block", seal_block, METH_VARARGS, "Return the height, header, raw payload and hash of a block of encoded changes."},
     {"prepare", prepare, METH_VARARGS, "Prepare a statement for `apply_changes`. It must be freed before its connection is closed."},
     {"apply_changes", apply_changes, METH_VARARGS, "Apply changes from a position on; stop at one that has no statement."},
+    {"insert_changes", insert_changes, METH_VARARGS, "Apply insertions up to one that breaks a constraint, and return their count."},
+    {"changes_of_rows", changes_of_rows, METH_VARARGS, "Return the insertions of rows, up to one that is not stored as it is given."},
     {NULL, NULL, 0, NULL},
 };
 

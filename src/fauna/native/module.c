@@ -51,6 +51,7 @@ static int (*const parts[])(PyObject *) = {
     add_replies,
     add_blocks,
     add_changes,
+    add_encoded_changes,
     add_collations,
     add_database_sync,
     add_digests,

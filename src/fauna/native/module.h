@@ -26,6 +26,7 @@ int add_histograms(PyObject *module);
 int add_replies(PyObject *module);
 int add_blocks(PyObject *module);
 int add_changes(PyObject *module);
+int add_encoded_changes(PyObject *module);
 int add_collations(PyObject *module);
 int add_database_sync(PyObject *module);
 int add_digests(PyObject *module);

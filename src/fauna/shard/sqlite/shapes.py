@@ -66,6 +66,7 @@ class Shape:
     """A table in SQLite. Positions count the stored columns, which are all but the VIRTUAL ones.
 
     positions    by name; `_rowid_` names the column that is the rowid
+    types        the declared types
     computed     the positions of STORED generated columns
     rowid        the position of the column that is the rowid, or -1
     primary      the positions of the primary key of a table WITHOUT ROWID; otherwise empty
@@ -81,6 +82,7 @@ class Shape:
     columns: tuple[str, ...]
     positions: dict[str, int]
     collations: tuple[str, ...]
+    types: tuple[str, ...]
     computed: frozenset[int]
     rowid: int
     primary: tuple[int, ...]
@@ -134,6 +136,7 @@ def read_shape(
         tuple(positions),
         positions | ({"_rowid_": rowid} if rowid >= 0 else {}),
         tuple([each[1] for each in metadata]),
+        tuple([column.declared for column in stored]),
         frozenset([at for at, column in enumerate(stored) if column.computed]),
         rowid,
         tuple([positions[name] for name in found.key]) if without_rowid else (),

@@ -23,7 +23,7 @@ Every write and every locking read takes four steps, under the one latch of the 
     transaction.py             a transaction: its changes (changes.py), its locks, its snapshot and its savepoints
     statements.py              the four steps
     locks.py, waits.py         who holds which rows and searches of a table; waiting, timeouts and deadlocks
-    image.py                   the current image, and the capture of its changes
+    image.py                   the current image, and the capture of its changes; plain_inserts.py: those that need none
     reads.py, views.py         where a query runs: the image, the file, or a private view of the file as of a snapshot
     snapshots.py               snapshots, and the commits that they must not see; stale_reads.py: error 1213
     prepared.py                XA transactions, which stay open across restarts

@@ -6,11 +6,13 @@ import marshal
 import threading
 from bisect import bisect_right
 from collections.abc import Hashable, Iterator
+from operator import itemgetter
 from typing import IO, Any, Final
 
 from fauna.encryption.sealed_files import temporary_file
 from fauna.errors import error
-from fauna.native.library import size_of_changes
+from fauna.native.library import decode_row_changes, encode_row_changes, size_of_changes
+from fauna.shard.sqlite.row_writer import Encoded
 from fauna.sqltypes import Row
 
 Change = tuple[Any, Hashable, Row | None, Row | None]
@@ -23,6 +25,7 @@ ROWS_IN_MEMORY: Final = 10_000
 BYTES_IN_MEMORY: Final = 16 << 20
 _CHUNK_ROWS: Final = 1024
 _CHUNK_BYTES: Final = 1 << 20
+_TABLE: Final = itemgetter(0)
 
 
 class Changes:
@@ -69,11 +72,16 @@ class Changes:
         self._tail_from = self.size
 
     def _spill_chunk(self, file: IO[bytes], chunk: list[Change]) -> None:
-        numbers, tables = self._numbers, frozenset([change[0] for change in chunk])
+        """Store changes as their block will have them, unless that would lose a table, a key or a row that is as before."""
+        numbers, tables = self._numbers, frozenset(map(_TABLE, chunk))
+        encoded = encode_row_changes(chunk) if len(tables) == 1 and type(chunk[0][1]) is int else []
         with self._lock:
             for table in tables:
                 numbers.setdefault(table, len(numbers))
-            data = memoryview(marshal.dumps([(numbers[table], key, old, new) for table, key, old, new in chunk], 2))
+            if len(encoded) == len(chunk):
+                data = memoryview(marshal.dumps((numbers[chunk[0][0]], encoded), 2))
+            else:
+                data = memoryview(marshal.dumps([(numbers[table], key, old, new) for table, key, old, new in chunk], 2))
             offset, size = self._chunks[-1][1] + self._chunks[-1][2] if self._chunks else 0, len(data)
             file.seek(offset)
             while data:
@@ -104,7 +112,19 @@ class Changes:
             if chunk:
                 yield chunk
 
+    def as_stored(self, of: frozenset[Any] | None = None) -> Iterator[list[Change] | Encoded]:
+        """Do `chunks` for all changes of a list that is complete, but leave those that are stored encoded as they are."""
+        for _, offset, size, tables in self._chunks if self.is_large else ():
+            if of is None or of & tables:
+                chunk = self._read(offset, size)
+                yield chunk if of is None or of >= tables else [change for change in chunk if change[0] in of]
+        yield from self.chunks(self.spilled, of=of)
+
     def _load(self, offset: int, size: int) -> list[Change]:
+        chunk = self._read(offset, size)
+        return decode_row_changes(*chunk) if isinstance(chunk, Encoded) else chunk
+
+    def _read(self, offset: int, size: int) -> Any:
         assert self._file is not None
         with self._lock:
             self._file.seek(offset)
@@ -112,7 +132,10 @@ class Changes:
             while len(data) < size:  # the system reads 2 GB at most
                 data += self._file.read(size - len(data))
             tables = list(self._numbers)
-        return [(tables[number], key, old, new) for number, key, old, new in marshal.loads(data)]
+        stored = marshal.loads(data)
+        if type(stored) is tuple:
+            return Encoded(tables[stored[0]], stored[1])
+        return [(tables[number], key, old, new) for number, key, old, new in stored]
 
     def cut_back(self, length: int) -> None:
         """Drop the changes from `length` on."""

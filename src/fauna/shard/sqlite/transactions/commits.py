@@ -18,6 +18,7 @@ from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
 from fauna.shard.sqlite.chain.netting import CATALOG
 from fauna.shard.sqlite.chain.replay import Replay
 from fauna.shard.sqlite.parts import ShardParts, TransactionParts
+from fauna.shard.sqlite.row_writer import Encoded
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.shard.sqlite.transactions.commit_log import BLOCK, HEADER_LENGTH, PART, UNSEALED, CommitLog, Frame, split_block
 from fauna.shard.sqlite.transactions.locks import Table
@@ -26,12 +27,15 @@ from fauna.shard.stamp import Stamp
 _LOG: Final = logging.getLogger(__name__)
 _COUNTERS: Final = "auto_increment"
 _TABLE: Final = itemgetter(0)
+_KEY: Final = itemgetter(1)
 _ROW: Final = itemgetter(0, 1)
 _OLD: Final = itemgetter(2)
 
 
 def netted(changes: list[Change]) -> list[Change]:
     """Return each row's first old and last new version, in the order of the rows' first changes."""
+    if len(set(map(_KEY, changes))) == len(changes):
+        return changes
     rows = list(map(_ROW, changes))
     last = dict(zip(rows, changes, strict=True))
     if len(last) == len(rows):
@@ -43,19 +47,22 @@ def netted(changes: list[Change]) -> list[Change]:
 class _Payload:
     """Encoded changes. Once they are many, they are hashed and compressed as they arrive, before the commit has its turn."""
 
-    __slots__ = ("few", "prefix")
+    __slots__ = ("_bytes", "few", "prefix")
 
     def __init__(self) -> None:
         self.few: list[bytes] = []
+        self._bytes = 0
         self.prefix: BlockPrefix | None = None
 
-    def add(self, changes: list[Change], size: int) -> None:
+    def add(self, encoded: list[bytes], size: int) -> None:
         """Add changes of a transaction whose `size` is as in `Changes`."""
-        self.few += encode_row_changes(changes)
-        if size > PART_BYTES // 4 and sum(map(len, self.few)) > PART_BYTES:
-            self.prefix = self.prefix or BlockPrefix()
-            self.prefix.add(self.few)
-            self.few = []
+        self.few += encoded
+        if size > PART_BYTES // 4:
+            self._bytes += sum(map(len, encoded))
+            if self._bytes > PART_BYTES:
+                self.prefix = self.prefix or BlockPrefix()
+                self.prefix.add(self.few)
+                self.few, self._bytes = [], 0
 
 
 class Entry:
@@ -87,8 +94,16 @@ class Entry:
                 sealed = [change for change in changes if change[0].is_sealed]
                 if unsealed := [change for change in changes if change[0].is_logged and not change[0].is_sealed]:
                     self.unsealed = self.unsealed or _Payload()
-                    self.unsealed.add(unsealed, size)
-        self.sealed.add(sealed, size)
+                    self.unsealed.add(encode_row_changes(unsealed), size)
+        self.sealed.add(encode_row_changes(sealed), size)
+
+    def add_encoded(self, table: Table, encoded: list[bytes], size: int) -> None:
+        self.defines |= table.name == CATALOG
+        if table.is_sealed:
+            self.sealed.add(encoded, size)
+        elif table.is_logged:
+            self.unsealed = self.unsealed or _Payload()
+            self.unsealed.add(encoded, size)
 
     def count(self, table_id: int, next_value: int) -> None:
         """Raise a table's stored AUTO_INCREMENT counter. It never falls, because no lock keeps others from raising it first."""
@@ -180,7 +195,11 @@ class Commit:
         self.entries: dict[ShardParts, Entry] = {}
         self.tables: set[Table] = set()
         shards, is_large = transaction.engine.shards, changes.is_large
-        for chunk in changes.chunks() if is_large else (changes.tail,) if changes.tail else ():
+        for chunk in changes.as_stored() if is_large else (changes.tail,) if changes.tail else ():
+            if isinstance(chunk, Encoded):
+                self.tables.add(chunk.table)
+                self.entry(chunk.table.shard).add_encoded(*chunk, changes.size)
+                continue
             self.tables |= (tables := set(map(_TABLE, chunk)))
             if len(chunk) > 1 and not is_large:  # a replay needs the original order unless each row occurs once
                 chunk = netted(chunk)
@@ -196,12 +215,12 @@ class Commit:
     def entry(self, shard: ShardParts) -> Entry:
         return self.entries.get(shard) or self.entries.setdefault(shard, Entry(shard))
 
-    def chunks_for(self, shard: ShardParts) -> Iterable[list[Change]]:
+    def chunks_for(self, shard: ShardParts) -> Iterable[list[Change] | Encoded]:
         """Return all that a shard's file must apply."""
         entry, changes = self.entries[shard], self.changes
         if len(self.entries) == 1 and not changes.is_large and entry.sealed.prefix is None:
             return (changes.tail + entry.rows,)
-        own = changes.chunks(of=frozenset([table for table in self.tables if table.shard is shard]))
+        own = changes.as_stored(frozenset([table for table in self.tables if table.shard is shard]))
         table, height = shard.table("fauna_block_parts"), entry.block[0] if entry.block is not None else 0
         parts: Iterator[list[Change]] = ([(table, (), None, (height, *part))] for part in enumerate(entry.parts()))
         return chain(own, parts, (entry.rows,))

@@ -15,6 +15,7 @@ from typing import Any, Final
 import apsw
 
 from fauna.errors import FaunaError
+from fauna.native.library import changes_of_rows, insert_changes
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.searches import Params
 from fauna.shard.sqlite.connection import Handle
@@ -23,6 +24,7 @@ from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.shapes import read_shape
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.shard.sqlite.transactions.locks import Table
+from fauna.shard.sqlite.transactions.plain_inserts import layout_of, table_of
 from fauna.shard.sqlite.transactions.views import View
 from fauna.shard.statement_thread import outside_statement
 from fauna.sqltypes import Row
@@ -234,6 +236,29 @@ class Image:
             capture.rows[0] = name, fresh, fresh, None, row
             capture.parents[:] = [(name, fresh) if each == (name, rowid) else each for each in capture.parents]
             self.connection.set_last_insert_rowid(fresh)
+
+    def insert_plainly(self, sql: str, rows: list[Params], start: int, capture: Capture) -> list[Change]:
+        """Insert rows from `start` on, up to one that needs a write of its own or fails. `capture` gets only their parents."""
+        table = self.table(table_of(sql))
+        shape, connection, rowid = table.shape, self.connection, 0
+        layout = layout_of(sql, shape.columns, shape.types, shape.rowid)
+        if layout is None or self.depth:
+            return []
+        guard, self.capture = self.handle.guard, capture
+        guard.start(None, inline=False)
+        connection.preupdate_hook(None)
+        try:
+            if layout.places[shape.rowid] < 0:  # as in `renumber`
+                rowid = max(connection.execute(f'SELECT max(rowid) FROM "{table.name}"').get or 0, table.freed_rowid) + 1
+            changes: list[Change] = changes_of_rows(table, rows, start, *layout, rowid)
+            del changes[insert_changes(changes, self._view.rows) :]
+        except BaseException:
+            self.drop()  # it is unknown which rows it has
+            raise
+        finally:
+            self.capture = None
+            connection.preupdate_hook(self._note)
+        return changes
 
     # -- the engine's own queries, which see all uncommitted rows
 

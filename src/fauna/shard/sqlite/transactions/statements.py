@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from contextlib import closing, suppress
 from functools import partial
 from itertools import batched, islice
+from operator import length_hint
 from typing import Any, Final
 
 import apsw
@@ -38,6 +39,7 @@ from fauna.sqltypes import MustMove, Row
 
 BATCH_ROWS: Final = 512
 """The rows that a long statement writes or locks before it lets others have the latch."""
+_SAMPLED_ROWS: Final = 16
 _DDL_WAIT_MIN_S: Final = 1.0  # even with NOWAIT, because the statement's rows may not be locked at all
 _WRITE: Final = Mode.FIRST_WRITE
 _FAILURES: Final = (apsw.Error, FaunaError, EngineError)
@@ -494,10 +496,10 @@ class Statements:
                 image.drop()
             self._latch.release()
 
-    def _take(self, capture: Capture) -> None:
-        """Add what was captured to the transaction's changes, and take step 3 for it."""
+    def _take(self, capture: Capture, inserted: list[Any] | None = None) -> None:
+        """Add what was captured or `inserted` to the transaction's changes, and take step 3 for it."""
         transaction, image = self.branch, self._image
-        changes = image.take_changes(capture)
+        changes = inserted or image.take_changes(capture)
         must_spill = transaction.changes.add(changes)
         matched, parents = capture.matched, capture.parents
         if matched or parents:
@@ -622,31 +624,31 @@ class Statements:
             failed.row, failed.values = number, row
             raise
 
-    def _write_batch(self, sql: str, batch: Sequence[Params], number: int, renumbers: bool) -> Written:
-        """Insert rows in one call. If one fails, insert them one by one, which finds it and knows whether to wait."""
-        transaction, image = self.branch, self._image
+    def _write_batch(self, sql: str, batch: list[Params], number: int, renumbers: bool) -> Written:
+        """Insert rows in few calls. One that fails is written alone, which explains it and knows whether to wait."""
+        at = last_rowid = 0
+        while at < len(batch):
+            written = self.insert_new(sql, batch, at)
+            if not written.changes:
+                written = self._write_row(sql, batch[at], number + at, renumbers)
+            at, last_rowid = at + max(written.changes, 1), written.last_rowid
+        return Written(at, last_rowid)
+
+    def insert_new(self, sql: str, rows: list[Params], start: int = 0) -> Written:
+        transaction, capture = self.branch, Capture(self._overflow)
         self._enter(False)
+        mark, changes = len(transaction.changes), list[Any]()
         try:
-            written = self._write_row(sql, batch[0], number, renumbers)  # the others get higher rowids
-            mark, outer, capture = len(transaction.changes), image.capture, Capture(self._overflow)
-            try:
-                with image.handle.guard.suspended():
-                    image.capture = capture
-                    try:
-                        image.connection.executemany(sql, islice(batch, 1, None))
-                    finally:
-                        image.capture = outer
-                written = Written(len(batch), image.connection.last_insert_rowid())
-                self._take(capture)
-                return written
-            except BaseException as failed:  # noqa: BLE001 (it is raised again, translated)
-                transaction.changes.add(image.take_changes(capture))
-                transaction.undo(mark, forced=True)
-                if not isinstance(failed, apsw.ConstraintError):
-                    raise transaction.failure(translate(failed) if isinstance(failed, apsw.Error) else failed) from None
-            for at, row in enumerate(batch[1:], number + 1):
-                written.last_rowid = self._write_row(sql, row, at, renumbers).last_rowid
-            return Written(len(batch), written.last_rowid)
+            changes = self._image.insert_plainly(sql, rows, start, capture)
+            if not changes:
+                return Written(0, 0)
+            self._take(capture, changes)
+            return Written(len(changes), changes[-1][1])
+        except BaseException as failed:  # noqa: BLE001 (it is raised again, translated)
+            if changes and len(transaction.changes) == mark:  # interrupted before they were recorded
+                self._image.drop()
+            transaction.undo(mark)
+            raise transaction.failure(translate(failed) if isinstance(failed, apsw.Error) else failed) from None
         finally:
             self._latch.release()
 
@@ -697,13 +699,12 @@ def _in_batches(rows: Iterator[Params], size: int) -> Iterator[list[Params]]:
     while True:
         batch: list[Params] = []
         try:
-            for row in islice(rows, size):
+            for row in rows:  # only every `_SAMPLED_ROWS`th is measured
                 batch.append(row)
-                if (
-                    size > 1
-                    and len(batch) & 15 == 1
-                    and sum([len(each) for each in row if type(each) in (str, bytes)]) > LARGE_BYTES >> 6
-                ):
+                if len(batch) == size or sum(map(length_hint, row)) > LARGE_BYTES >> 6:
+                    break
+                batch.extend(islice(rows, min(_SAMPLED_ROWS - 1, size - len(batch))))
+                if len(batch) == size:
                     break
         except SqlError as problem:
             if batch and problem.errno not in (*STOPPED, 1205, 1213):

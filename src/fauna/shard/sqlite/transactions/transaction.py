@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
-from operator import contains
+from operator import contains, countOf, itemgetter
 from typing import Any, Final, NoReturn
 
 from fauna.catalog.slot_map import SlotMap
@@ -48,6 +48,10 @@ _COURTESY_S: Final = 1.0  # how long a transaction lets waiting DDL go first
 _UNPLANNED: Final = sys.maxsize
 _BEFORE_ALL: Final = -1  # a savepoint before the first read or lock; as in InnoDB, a rollback to it frees all locks
 _DEADLOCK: Final = 1213
+_RUN_ROWS_MIN: Final = 8  # fewer changes are cheaper to lock one by one
+_TABLE: Final = itemgetter(0)
+_KEY: Final = itemgetter(1)
+_OLD: Final = itemgetter(2)
 
 _RowLocks = tuple[tuple[Footprint, list[Hashable], bool], ...]
 """Keys by table, with whether their locks are shared."""
@@ -485,6 +489,8 @@ class Transaction:
         """Take step 3 for changed rows."""
         if self.engine.moved_at > self._planned:
             self._plan_again()
+        if len(changes) > _RUN_ROWS_MIN and self._locks_at_once(changes):
+            return
         known: Table | None = None
         for change in changes:
             table, key, old, new = change
@@ -507,6 +513,24 @@ class Transaction:
                 mine.changes.append(change)
                 if is_first:
                     mine.rows[key] = change
+
+    def _locks_at_once(self, changes: list[Change]) -> bool:
+        """Do `lock_changes` if all are of one table and none needs a test, and return whether that is so."""
+        table = changes[0][0]
+        if len(table.users) > (self in table.users) or countOf(map(_TABLE, changes), table) < len(changes):
+            return False
+        mine = self.footprints.get(table) or self._enter(table)
+        if any(map(_OLD, changes)):
+            if not mine.is_whole or table.children or self.snapshot is not None and table.last_commit > self.snapshot.position:
+                return False
+            mine.frees = table.shape.unique_keys != ()
+        elif not mine.is_whole:
+            rows = dict(zip(map(_KEY, changes), changes, strict=True))
+            if not mine.rows.keys().isdisjoint(rows.keys()):
+                return False
+            mine.changes += changes
+            mine.rows |= rows
+        return True
 
     def await_related(self, table: Table, reference: Reference, row: Row) -> None:
         """Wait for uncommitted changes of the rows that a foreign key relates to this one."""
