@@ -7,14 +7,18 @@ from typing import Literal as OneOf
 from fauna.errors import SqlError, unsupported
 from fauna.parser.ast import (
     Assignment,
+    Cte,
     DefaultValue,
     Delete,
+    DerivedTable,
     Expr,
     Insert,
     LoadData,
     Name,
     NamedTable,
+    OrderItem,
     Query,
+    Select,
     SelectItem,
     TableName,
     TableRef,
@@ -31,6 +35,7 @@ from fauna.parser.lexer import BIT, HEX, QUOTED, STRING, VARIABLE, WORD
 from fauna.parser.names import at_identifier, identifier, identifier_after_dot, identifiers, table_name
 from fauna.parser.parentheses import at_query
 from fauna.parser.query import query, select_items, table_references
+from fauna.parser.trees import walk
 from fauna.parser.types import accept_charset_keyword, charset_name
 
 # ── INSERT and REPLACE ──
@@ -68,6 +73,9 @@ def insert(p: Stream) -> Insert:
     except SqlError as problem:
         problem.in_row = problem.in_row or 1
         raise
+    if source is not None and not any(map(_reads_item_names, walk(source))):  # its literals may then vary under one plan
+        p.naming_literals.clear()
+        p.naming_spans.clear()
     columns = None if names is None else tuple([parts[-1] for parts in names])
     qualified = tuple([parts for parts in names or () if len(parts) > 1])
     if columns == () and (source is not None or any(rows)):  # an empty list before values stands for all columns
@@ -81,6 +89,11 @@ def insert(p: Stream) -> Insert:
         table, columns, rows, source, replace_, ignore, on_duplicate, row_alias, alias_columns, returning(p), partitions,
         qualified,
     )  # fmt: skip
+
+
+def _reads_item_names(node: object) -> bool:
+    """Tell whether a part of a query may refer to select items by the names that their texts give them."""
+    return isinstance(node, (Cte, DerivedTable, OrderItem)) or isinstance(node, Select) and node.having is not None
 
 
 def _columns(p: Stream) -> list[tuple[str, ...]]:

@@ -60,7 +60,7 @@ class Statement:
     taken_hashes      in a client's statement, the values of HASHED columns that a routine has read; see `routines.taken_hashes`
     taken             the row ids that its SKIP LOCKED subqueries have locked, as JSON, by the name that requests them
     undos             on the event loop, what its triggers have done that a rollback leaves; see `triggers.with_triggers`
-    leaves_at_s       in a client's statement with `undos`, the CPU time of the thread at which it must move
+    leaves_at_s       in a client's statement with `undos`, the monotonic time at which it must move
     note              its audit state; None if it is not audited, or not yet
     received_s        the start time of its first attempt
     digest            its key in the plan cache, if it was normalized

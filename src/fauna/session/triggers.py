@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from itertools import count
-from time import thread_time
+from time import monotonic
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna.access import denied_errors
@@ -37,7 +37,7 @@ from fauna.sqltypes import BYTES_MAX, NULL_TYPE, Kind, MustMove, SqlType, Stored
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-_INLINE_S: Final = 0.005  # of CPU time, after which a statement with triggers leaves the event loop
+_INLINE_S: Final = 0.01  # the time after which a statement with triggers leaves the event loop
 _INLINE_CHARACTERS_MAX: Final = 4096
 _JSON: Final = SqlType(Kind.JSON, BYTES_MAX[Kind.LONGTEXT], collation="utf8mb4_bin")
 
@@ -60,7 +60,7 @@ def with_triggers(session: State, plan: Plan, run: Run, write: Callable[[Run], C
     if statement.inline and not transactions.within:
         if run.shards > 1 or session.remote is not None or session.security.audited or plan.requirements.hashes:
             raise MustMove
-        statement.undos, statement.leaves_at_s = undos, thread_time() + _INLINE_S
+        statement.undos, statement.leaves_at_s = undos, monotonic() + _INLINE_S
     begin_bodies(session, plan)
     before, part = variables.save(), transactions.part
     transactions.part, run.fire = True, Firing(session)

@@ -351,7 +351,7 @@ def _return(run: Running, frame: Frame, it: code.Return) -> int:
 def _run(run: Running, frame: Frame, it: code.Run) -> int | Result | None:
     diagnostics = run.session.diagnostics
     before = diagnostics.context
-    if run.within:
+    if run.within and not isinstance(it.statement, CACHED):
         must_fit_within(it.statement)
     if it.into is None:
         result = _next_result(run, frame, it)

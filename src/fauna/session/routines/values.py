@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from time import thread_time
+from time import monotonic
 from typing import TYPE_CHECKING, Any, Final
 
 from fauna.errors import SqlError, error
@@ -52,7 +52,7 @@ def begin_statement(session: State, frame: Frame, given: list[Value]) -> Stateme
     running.note, running.outermost = before.note, around.outermost or around
     if session.transactions.within:
         if around.inline:
-            if thread_time() > running.outermost.leaves_at_s:
+            if monotonic() > running.outermost.leaves_at_s:
                 raise MustMove
             running.inline, running.undos = True, around.undos
         running.used, running.writes = around.used, around.writes

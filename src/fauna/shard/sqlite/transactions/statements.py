@@ -521,14 +521,18 @@ class Statements:
         """Share-lock parent rows, by each key to which the changed tables refer."""
         transaction, image = self.branch, self._image
         references: Sequence[Reference] = ()
+        by_table: dict[str, list[int]] = {}
         for name, rowid in parents:
+            by_table.setdefault(name, []).append(rowid)
+        for name, rowids in by_table.items():
             parent = image.tables.get(name) or image.table(name)
             if not parent.has_secondary_children:
-                transaction.lock_rows(parent, (rowid,), shared=True)
+                transaction.lock_rows(parent, rowids, shared=True)
                 continue
             references = references or [each for table in {change[0] for change in changes} for each in table.parents]
             for columns in [each.other_columns for each in references if each.other == name] or [()]:
-                transaction.share_key(parent, rowid, columns)
+                for rowid in rowids:
+                    transaction.share_key(parent, rowid, columns)
 
     def _overflow(self, capture: Capture) -> None:
         try:

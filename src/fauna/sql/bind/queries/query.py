@@ -345,7 +345,8 @@ class QueryBinder:
                     outputs.append(OutputColumn(name, f"k{place}", self._item(items, loaded(self.context, node))))
                 continue
             if item.alias is None and isinstance(item.expr, (ast.Literal, ast.Unary, ast.Binary, ast.Call, ast.Case, ast.Cast)):
-                pin_all(item.expr, binder)
+                if not isinstance(self.context.statement, ast.Insert):  # the parser tells if its names matter
+                    pin_all(item.expr, binder)
             bound = select_item(binder, item.expr)
             if type(bound) is ColumnRef and bound.table is not None and type(item.expr) is ast.Name:
                 name = item.alias if item.alias is not None else item.expr.parts[-1]
