@@ -17,7 +17,7 @@ It raises the same exceptions as any statement, including MustWait; call it agai
 Invariants
 - The session has the body's `Surroundings` (database, settings, definer) only while the body runs, not between two results.
 - No statement runs twice: a procedure resumes at the statement that waited.  Inside a statement, a wait undoes that whole
-  statement, as it does without functions.
+  statement, as it does without functions.  So does a move: a trigger without loops or calls may run on the event loop.
 
 Reading order: frame → linked → values → interpreter; then conditions and signals.
 """
