@@ -324,3 +324,24 @@ def test_skip_locked_reads_the_committed_rows_of_a_table_that_it_does_not_lock(s
         bob: ROLLBACK
         ann: ROLLBACK
     """)
+
+
+def test_a_waiting_update_frees_the_rows_of_earlier_shards(sharded_story):
+    sharded_story.tell("ann: SET innodb_lock_wait_timeout = 0")
+    for first in range(1, 8):
+        update = f"UPDATE t SET n = n + 1 WHERE id >= {first}"
+        sharded_story.tell(f"ann: BEGIN\nann: SELECT n FROM t WHERE id = {first} FOR UPDATE\nbob: BEGIN")
+        with pytest.raises(MustWait):
+            sharded_story.session("bob").execute(update, inline=False)
+        sharded_story.tell(f"ann: SELECT n FROM t WHERE id > {first} FOR UPDATE\nann: COMMIT\nbob: {update}\nbob: COMMIT")
+
+
+def test_a_finished_statement_keeps_the_row_that_it_has_waited_for(stocked):
+    first, second = (f"SELECT id FROM stock WHERE id = {key} FOR UPDATE" for key in (1, 2))
+    stocked.tell(f"ann: ROLLBACK\nann: SET innodb_lock_wait_timeout = 50\nann: BEGIN\nBEGIN\n{first}")
+    with pytest.raises(MustWait):
+        stocked.session("ann").execute(first, inline=False)
+    stocked.tell(f"COMMIT\nann: {first}\nBEGIN\n{second}")
+    with pytest.raises(MustWait):
+        stocked.session("ann").execute(second, inline=False)
+    stocked.tell(f"{first} => 1213\nann: {second} => [(2,)]\nann: ROLLBACK")

@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
+from itertools import islice
 from operator import contains, countOf, itemgetter
 from typing import Any, Final, NoReturn
 
@@ -30,7 +31,7 @@ from fauna.shard.sqlite.transactions.stale_reads import READS_MAX, StaleReads
 from fauna.shard.sqlite.transactions.statements import Statements
 from fauna.shard.sqlite.transactions.states import OPEN, State
 from fauna.shard.sqlite.transactions.waits import Wait
-from fauna.sqltypes import MustWait, Row, Ticket
+from fauna.sqltypes import MustMove, MustWait, Row, Ticket
 from fauna.ticket import done_ticket
 
 LOCKS_MAX: Final = 10_000
@@ -69,7 +70,7 @@ class Transaction:
     """
 
     __slots__ = (
-        "_claims", "_found", "granted", "upserts",
+        "_claims", "_found", "_held", "granted", "upserts",
         "_courteous_until_s", "_kept", "_marks", "_planned", "_savepoints", "_searches", "statements", "changes",
         "counters", "engine", "footprints", "has_passed", "has_views", "is_alone", "lock_wait_timeout_s", "reads_latest",
         "snapshot", "stale", "state", "terms", "undos", "wait", "waiters", "watch",
@@ -104,6 +105,8 @@ class Transaction:
         self._claims: tuple[Hashable, ...] = ()
         self._found: _RowLocks = ()  # see `lock_found`
         self.granted: _RowLocks = ()
+        # On several shards: how many rows it had locked before the running statement, and what was granted by then.
+        self._held: tuple[dict[Footprint, int], _RowLocks] | None = None
         self.upserts = False
 
     # -- state
@@ -247,12 +250,34 @@ class Transaction:
             self.engine.waits.end(wait, "LOCK_WAIT_TIMEOUT")
 
     def begin_statement(self) -> None:
+        if not self._marks and len(self.engine.shards) > 1:
+            self._held = {mine: len(mine.rows) for mine in self.footprints.values()}, self.granted
         self._marks.append(len(self.changes))
 
     def end_statement(self, *, keep: bool) -> None:
         mark = self._marks.pop() if self._marks else len(self.changes)
         if not keep and self.state is OPEN:
             self.undo(mark)
+            if self._held is not None and not self._marks and isinstance(sys.exception(), (MustWait, MustMove)):
+                with self.engine.mutex:
+                    self._unlock(self._taken_by_shard())
+        if not self._marks:
+            self._held = None
+
+    def _taken_by_shard(self) -> _RowLocks:
+        """Return the rows that the running statement has locked shard by shard, and so not in the order of their keys.
+
+        It frees them if it must start again, and also granted rows that it has changed and must give back. Requires the mutex."""
+        if (held := self._held) is None:
+            return ()
+        (counts, earlier), kept = held, {(mine, key) for mine, keys, _ in self.granted for key in keys}
+        new = [(mine, islice(mine.rows, counts.get(mine, 0), None), False) for mine in self.footprints.values()]
+        return tuple(
+            [(mine, [key for key in keys if (mine, key) not in kept], shared) for mine, keys, shared in (*new, *earlier)]
+        )
+
+    def _will_free(self, blocked: Blocked) -> bool:
+        return any(mine.table is blocked.table and blocked.key in keys for mine, keys, _ in self._taken_by_shard())
 
     def nested_statements(self) -> AbstractContextManager[None]:
         return nullcontext()
@@ -340,6 +365,10 @@ class Transaction:
         while wait.is_waiting and not wait.gives_way and (cycle := waits.cycle(self, wait.blocked)):
             if any(isinstance(each, Transaction) and each._gives_back() for each in cycle):
                 continue
+            pairs = zip(cycle, (*cycle[1:], self), strict=True)
+            if any(isinstance(holder, Transaction) and holder._will_free(each.wait.blocked) for each, holder in pairs):
+                waits.end(wait)  # it tries again
+                break
             victim = min(cycle, key=lambda each: each.weight)
             victim = self if self.is_alone or not isinstance(victim, Transaction) else victim
             assert victim.wait is not None
