@@ -134,6 +134,10 @@ class Numbers:
         self.upcoming = number + self._increment
         return number
 
+    def reserved(self) -> range:
+        """Return the values that `take` gives next without a new interval, as far as they are signed integers."""
+        return range(self.upcoming, min(self._end, self._counter.limit + 1, INT64_MAX), self._increment)
+
     def _after(self, number: int) -> int:
         return number + 1 + (self._offset - number - 1) % self._increment
 

@@ -43,15 +43,18 @@ class BulkRows:
         """Yield the plan's arguments for each row; the values of the row are not among them."""
         return (self.tail for _ in range(self.count))
 
+    def parsed(self, supply: Supply) -> Iterator[Piece]:
+        return self.pieces(tuple([make((), supply) for make in self.constants]))
+
     def complete(self, supply: Supply) -> list[Sequence[Stored]]:
         """Return all rows, which must have no gaps."""
-        return [row for rows, _ in self.pieces(tuple([make((), supply) for make in self.constants])) for row in rows]
+        return [row for rows, _ in self.parsed(supply) for row in rows]
 
     def stored(self, run: Run) -> Iterator[Sequence[Stored]]:
         """Yield the rows, and count them in `context.row`.  A row is completed only after the one before it has been taken."""
         context, fill = run.context, self.fill
         context.row = 1
-        for rows, leftovers in self.pieces(tuple([make((), run.supply) for make in self.constants])):
+        for rows, leftovers in self.parsed(run.supply):
             for row, left in zip(rows, leftovers, strict=True):
                 if type(row) is list:
                     fill(run, row, left)

@@ -6,8 +6,8 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
-from itertools import islice
-from typing import Final
+from itertools import islice, takewhile
+from typing import Any, Final
 
 from fauna.access.secrets.hashes import Hashes
 from fauna.catalog.placement import SINGLE_SHARD
@@ -43,6 +43,7 @@ from fauna.sqltypes import UINT64_MAX, MustMove, MustWait, Row, Stored, from_uns
 
 BATCH_ROWS: Final = 256
 _NUMBERED_IN_TURN_MAX: Final = 16
+_NEW_ROWS_MIN: Final = 8  # consecutive rows without a duplicate, after which the next ones are expected to have none
 _OF_LOCKS: Final = frozenset({1205, 1213})
 _FIRST: Final = (SINGLE_SHARD,)
 
@@ -151,6 +152,41 @@ class Inserter:
         self.counts.affected += written.changes
         if written.changes:
             self.counts.insert_id = numbering.own_id
+
+    @property
+    def inserts_runs(self) -> bool:
+        """Return whether rows may have duplicates, and one that has none needs nothing but a plain INSERT."""
+        plan = self.plan
+        if plan.is_plain or plan.place is not None or self.run.reserve_ids is not None or not plan.has_independent_rows:
+            return False
+        return not (plan.triggered or plan.sequences or plan.returning or plan.view_check or plan.policy_check or self.parents)
+
+    def insert_mostly_new(self, bulk: BulkRows) -> None:
+        """Write rows that may have duplicates one by one, but insert each run of new rows at once."""
+        run, context, counts, streak = self.run, self.run.context, self.counts, 0
+        context.row = 1
+        for rows, leftovers in bulk.parsed(run.supply):
+            at = 0
+            while at < len(rows):
+                row = rows[at]
+                if streak >= _NEW_ROWS_MIN and type(row) is tuple:
+                    done = self._insert_run(list(takewhile(lambda each: type(each) is tuple, rows[at:])))
+                    at, context.row, streak = at + done, context.row + done, streak if done else 0
+                    continue
+                if type(row) is list:
+                    bulk.fill(run, row, leftovers[at])
+                before = counts.duplicates, context.warnings_count, counts.affected + 1  # an upsert's constants may warn
+                self._number_and_write(row)
+                streak = streak + 1 if before == (counts.duplicates, context.warnings_count, counts.affected) else 0
+                at, context.row = at + 1, context.row + 1
+
+    def _insert_run(self, rows: list[Any]) -> int:
+        """Insert the first rows, up to one that has a duplicate or needs anything else, and return their count."""
+        done = self.run.transaction.writer(SINGLE_SHARD).insert_new(self.plan.insert, self.numbering.ahead(rows)).changes
+        self.numbering.all_inserted(rows[:done])
+        self.counts.records += done
+        self.counts.affected += done
+        return done
 
     def _write_many(self, writer: Statements, rows: Iterable[Sequence[Stored]]) -> Written:
         if self.run.inline and self.plan.has_unbounded_cost:
@@ -342,11 +378,13 @@ class Inserter:
             before = numbering.mark()
             try:
                 for row in islice(rows, BATCH_ROWS):
-                    numbering.generated = 0
                     batch.append((row, len(context.warnings)))
-                    numbered.append(numbering.numbered(row))
-                    numbering.settle()
-                    first = first or numbering.generated
+                    if before is not None:  # it has an AUTO_INCREMENT column
+                        numbering.generated = 0
+                        row = numbering.numbered(row)
+                        numbering.settle()
+                        first = first or numbering.generated
+                    numbered.append(row)
                 if not batch:
                     return
                 written = self._write_many(home, numbered)
@@ -771,7 +809,10 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
             rows = _queried(run, plan, tail, opened) if plan.selected is not None else _rows(run, plans)
         if hashes is not None and not hashes.alone:
             rows = inserter.hashed(rows, hashes)
-        inserter.insert_all(rows)
+        if isinstance(first, BulkRows) and inserter.inserts_runs:
+            inserter.insert_mostly_new(first)
+        else:
+            inserter.insert_all(rows)
         inserter.finish()
         kept = True
     except MustMove, MustWait, ConstantRefused, NarrowOverflow:  # the statement starts again

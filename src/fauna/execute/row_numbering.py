@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Final
+from itertools import takewhile
+from typing import Any, Final
 
 from fauna.execute.auto_increment import Counter, Mark, Numbers, counted_as, limit_of
 from fauna.execute.run import Counts, Run
@@ -101,6 +102,22 @@ class RowNumbering:
             self.last = changed = list(row)
             changed[at] = number
             yield changed
+
+    def ahead(self, rows: list[Any]) -> list[Any]:
+        """Return the first rows as `numbered` will give them if all are inserted, as far as that is known. It takes no number."""
+        numbers, at = self._numbers, self._at
+        if numbers is None:
+            return rows
+        if rows[0][at] is not None:
+            return list(takewhile(lambda row: type(row[at]) is int and row[at] > 0, rows))
+        unnumbered = takewhile(lambda row: row[at] is None, rows)
+        return [(*row[:at], number, *row[at + 1 :]) for row, number in zip(unnumbered, numbers.reserved(), strict=False)]
+
+    def all_inserted(self, rows: list[Any]) -> None:
+        """Take the numbers of rows that were inserted as `ahead` gave them."""
+        for row in rows if self._numbers is not None else ():
+            self.numbered(row)
+            self.inserted()
 
     def settle(self) -> None:
         """Advance the counter past the value that the row supplied."""

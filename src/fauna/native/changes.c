@@ -340,6 +340,16 @@ static PyObject *changes_of_rows(PyObject *module, PyObject *arguments) {
   return changes;
 }
 
+static PyObject *has_large(PyObject *module, PyObject *given) {
+  (void)module;
+  PyObject *values = PySequence_Tuple(given);
+  if (values == NULL) return NULL;
+  int large = 0;
+  for (Py_ssize_t i = 0; !large && i < PyTuple_Size(values); i++) large = is_large(PyTuple_GetItem(values, i));
+  Py_DECREF(values);
+  return PyBool_FromLong(large);
+}
+
 static PyMethodDef functions[] = {
     {"size_of_changes", size_of_changes, METH_O, "Estimate the bytes of the changes' rows."},
     {"encode_row_changes", encode_row_changes, METH_O, "Encode changes for a block, except those that leave a row as it was."},
@@ -348,6 +358,7 @@ static PyMethodDef functions[] = {
     {"apply_changes", apply_changes, METH_VARARGS, "Apply changes from a position on; stop at one that has no statement."},
     {"insert_changes", insert_changes, METH_VARARGS, "Apply insertions up to one that breaks a constraint, and return their count."},
     {"changes_of_rows", changes_of_rows, METH_VARARGS, "Return the insertions of rows, up to one that is not stored as it is given."},
+    {"has_large", has_large, METH_O, "Return whether one of the values is a text or bytes of a megabyte or more."},
     {NULL, NULL, 0, NULL},
 };
 

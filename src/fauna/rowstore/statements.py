@@ -636,6 +636,9 @@ class RemoteStatements:
             rows = [(writer.inserted,)]
         return Written(changes if writer.deleted is None else writer.deleted, rowid, rows)
 
+    def insert_new(self, sql: str, rows: list[Params]) -> Written:
+        return Written(0, 0)
+
     def write_many(self, sql: str, rows: Iterable[Params], **embedded: object) -> Written:
         execution = _Execution(self.branch, sql, _Locks(self.branch, LATEST), batches_inserts=self.branch.batches_inserts)
         count = 0

@@ -325,6 +325,10 @@ class Statements(Protocol):
         `independent`: it is a plain INSERT, whose rows can be computed before the earlier ones are written."""
         ...
 
+    def insert_new(self, sql: str, rows: list[Params]) -> Written:
+        """Run a plain INSERT for as many of the first rows as is cheap, which may be none. It stops before one that would fail."""
+        ...
+
     def raise_counter(self, table_id: int, next_value: int) -> None:
         """Store a table's next AUTO_INCREMENT value with the commit, unless a higher one is stored."""
         ...

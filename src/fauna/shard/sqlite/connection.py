@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from enum import IntEnum
 from functools import partial
-from operator import length_hint
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
@@ -371,7 +370,3 @@ def _set_pragmas(connection: apsw.Connection, settings: EngineSettings, cache_ki
     connection.config(apsw.SQLITE_DBCONFIG_DQS_DDL, 0)
     connection.config(apsw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1)
     connection.config(apsw.SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, 0)
-
-
-def has_large(params: Iterable[object]) -> bool:
-    return max(map(length_hint, params), default=0) >= LARGE_BYTES  # it is 0 for a number

@@ -21,13 +21,13 @@ from typing import Any, Final
 import apsw
 
 from fauna.errors import FaunaError, error
-from fauna.native.library import Generation
+from fauna.native.library import Generation, has_large
 from fauna.operating_system import sync_data
 from fauna.shard.interrupt import Watch
 from fauna.shard.searches import Params
 from fauna.shard.shard import Written
 from fauna.shard.sqlite.chain.block_sealer import Sealer
-from fauna.shard.sqlite.connection import Handle, Mode, has_large
+from fauna.shard.sqlite.connection import Handle, Mode
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import is_index, silence_triggers
 from fauna.shard.sqlite.parts import ShardParts

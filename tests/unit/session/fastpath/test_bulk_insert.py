@@ -66,13 +66,13 @@ FRAMES: Final = (
 def plain(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     """Record the number of rows that C parsed for each statement."""
     found: list[int] = []
-    stored = BulkRows.stored
+    parsed = BulkRows.parsed
 
-    def noted(listed: BulkRows, run: Any) -> Any:
+    def noted(listed: BulkRows, supply: Any) -> Any:
         found.append(len(listed))
-        return stored(listed, run)
+        return parsed(listed, supply)
 
-    monkeypatch.setattr(BulkRows, "stored", noted)
+    monkeypatch.setattr(BulkRows, "parsed", noted)
     return found
 
 

@@ -404,6 +404,9 @@ class FileStatements:
             transaction.tables |= file.changed
         return written
 
+    def insert_new(self, sql: str, rows: list[Params]) -> Written:
+        return Written(0, 0)
+
     def write_many(self, sql: str, rows: Iterable[Params], **ignored: object) -> Written:
         transaction, total = self.branch, Written(0, 0)
         transaction.begin_statement()

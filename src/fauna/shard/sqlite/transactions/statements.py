@@ -10,13 +10,13 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from contextlib import closing, suppress
 from functools import partial
 from itertools import batched, islice
-from operator import length_hint
 from typing import Any, Final
 
 import apsw
 
 from fauna.errors import STOPPED, FaunaError, SqlError, error
 from fauna.ir.operations import Free
+from fauna.native.library import has_large
 from fauna.result.packets import PacketForm, Packets
 from fauna.shard.engine_errors import EngineError, NoSuchObject, RaisedByTrigger, UniqueViolation
 from fauna.shard.memory_rows import MemoryRows
@@ -24,7 +24,7 @@ from fauna.shard.searches import PROBED_KEYS_MAX, Order, Params, Search
 from fauna.shard.shard import SERIALIZABLE, MatchCheck, Planned, Written
 from fauna.shard.sqlite import skip_locked
 from fauna.shard.sqlite.compile.conditions import free
-from fauna.shard.sqlite.connection import LARGE_BYTES, Mode, has_large
+from fauna.shard.sqlite.connection import LARGE_BYTES, Mode
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.fastpath_stream import PacketStream
 from fauna.shard.sqlite.parts import ShardParts, TransactionParts
@@ -705,7 +705,7 @@ def _in_batches(rows: Iterator[Params], size: int) -> Iterator[list[Params]]:
         try:
             for row in rows:  # only every `_SAMPLED_ROWS`th is measured
                 batch.append(row)
-                if len(batch) == size or sum(map(length_hint, row)) > LARGE_BYTES >> 6:
+                if len(batch) == size or sum([len(each) for each in row if type(each) in (str, bytes)]) > LARGE_BYTES >> 6:
                     break
                 batch.extend(islice(rows, min(_SAMPLED_ROWS - 1, size - len(batch))))
                 if len(batch) == size:
