@@ -15,6 +15,7 @@ from fauna.errors import SqlError
 from fauna.execute.bulk_insert import BulkRows
 from fauna.scheduler.blocking_calls import BlockingCalls
 from fauna.session.session import Session
+from fauna.shard.sqlite.transactions.image import Image
 from tests.extent import extent
 from tests.unit.session.conftest import rows
 
@@ -172,6 +173,34 @@ def test_varied_rows_and_duplicates(session: Session, plain: list[int], mode: st
             run(f"DELETE FROM {table} WHERE id > 60")
     run("COMMIT")
     assert len(plain) > rounds // 2
+    is_as_the_chain_says(session)
+
+
+@pytest.mark.parametrize("key", ["id INT PRIMARY KEY", "id VARCHAR(9) PRIMARY KEY", "id INT"])
+def test_runs_of_rows_are_as_single_writes(session: Session, key: str) -> None:
+    """A row may fail anywhere in a group that SQLite inserts at once: by a constraint, or by a foreign key's trigger."""
+    dice, run = random.Random(key), partial(run_text, session)
+    run("CREATE TABLE p (id INT PRIMARY KEY) SELECT seq AS id FROM seq_1_to_9")
+    for table in ("t", "u"):
+        run(
+            f"CREATE TABLE {table} ({key}, a INT UNIQUE, d DOUBLE, p INT, CONSTRAINT {table}_p FOREIGN KEY (p) REFERENCES p (id))"
+        )
+    for turn in range(25):
+        lines = [[n, n, dice.choice(("1.5", "2", "NULL")), dice.randint(1, 9)] for n in range(turn * 200, turn * 200 + 150)]
+        for _ in range(dice.randint(0, 2)):
+            column = dice.randrange(4)
+            dice.choice(lines)[column] = (turn * 200, turn * 200 + 1, "-0.0e0", 10)[column]
+        frame = dice.choice((*FRAMES[:3], "INSERT INTO t {} ON DUPLICATE KEY UPDATE d = 7"))
+        text = frame.format("VALUES " + ", ".join(["({}, {}, {}, {})".format(*line) for line in lines]))
+        run("BEGIN")
+        in_runs = outcome(session, "t", text)
+        with mock.patch.object(Image, "insert_plainly", lambda *given: []):
+            assert in_runs == outcome(session, "u", text), text
+        for table in ("t", "u"):
+            run(f"DELETE FROM {table} WHERE a % 200 > 140")
+        run(dice.choice(("COMMIT", "COMMIT", "ROLLBACK")))
+        assert rows(session, "SELECT * FROM t") == rows(session, "SELECT * FROM u"), text
+    assert rows(session, "SELECT COUNT(*) > 1000 FROM t") == [(1,)]
     is_as_the_chain_says(session)
 
 
