@@ -326,7 +326,7 @@ class Statements(Protocol):
         ...
 
     def insert_new(self, sql: str, rows: list[Params]) -> Written:
-        """Run a plain INSERT for as many of the first rows as is cheap, which may be none. It stops before one that would fail."""
+        """Run a plain INSERT for as many of the first rows as is cheap, even none. It stops before one that would fail."""
         ...
 
     def raise_counter(self, table_id: int, next_value: int) -> None:

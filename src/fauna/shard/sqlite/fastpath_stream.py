@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
@@ -17,6 +18,9 @@ if TYPE_CHECKING:
     from fauna.native.library import Query
 
 _DETACHED_BYTES: Final = 1 << 20
+_WIDE_CACHE_KIB: Final = 32 * 1024
+_WIDE_CACHE: Final = threading.Lock()  # one stream of the process has it at a time
+_SCATTERED_ROWS_MIN: Final = 256
 
 
 class PacketStream:
@@ -27,7 +31,19 @@ class PacketStream:
     done      there are no more rows
     """
 
-    __slots__ = ("_ahead", "_failed", "_finish", "_format", "_handle", "_query", "count", "done", "sequence")
+    __slots__ = (
+        "_ahead",
+        "_failed",
+        "_finish",
+        "_format",
+        "_handle",
+        "_misses",
+        "_own_kib",
+        "_query",
+        "count",
+        "done",
+        "sequence",
+    )
 
     def __init__(self, handle: Handle, query: Query, form: PacketForm, finish: Callable[[PacketStream], None]) -> None:
         """Wrap a query that has been started."""
@@ -37,6 +53,8 @@ class PacketStream:
         self._finish = finish
         self._ahead: list[tuple[bytes, int, int]] = []  # read ahead: packets, sequence, count
         self._failed: FaunaError | None = None
+        self._misses: int | None = None  # of the page cache, after the last read
+        self._own_kib = 0  # the connection's cache size, while it has the wide one
         self.sequence = form.sequence
         self.count = 0
         self.done = False
@@ -66,9 +84,11 @@ class PacketStream:
         return len(packets)
 
     def _read(self, bytes_max: int) -> bytes:
-        query = self._query
+        query, count = self._query, self._query.count
         try:
             packets = query.fetch(self._format, self._ahead[-1][1] if self._ahead else self.sequence, bytes_max)
+            if packets is not None and query.started and not self._own_kib:
+                self._widen_if_scattered(query.count - count)
         except BaseException:
             self.close()
             raise
@@ -81,6 +101,17 @@ class PacketStream:
         if not query.started:
             self._release_resources()
         return packets
+
+    def _widen_if_scattered(self, rows: int) -> None:
+        """Borrow a large page cache if the last rows needed about a page each, as when an index leads all over its table."""
+        handle, before = self._handle, self._misses
+        assert handle is not None
+        self._misses = handle.cache.counts().misses
+        is_scattered = before is not None and rows >= _SCATTERED_ROWS_MIN and self._misses - before > rows // 2
+        if is_scattered and handle.cache.kib < _WIDE_CACHE_KIB and _WIDE_CACHE.acquire(False):
+            self._own_kib = handle.cache.kib
+            with handle.guard.suspended():
+                handle.set_cache(_WIDE_CACHE_KIB)
 
     def detach(self, rows_max: int) -> None:
         """Free the connection by reading the remaining rows into memory. The result fails beyond `rows_max`."""
@@ -102,6 +133,10 @@ class PacketStream:
         handle, self._handle = self._handle, None
         if handle is not None:
             self._query.close()
+            if self._own_kib:
+                _WIDE_CACHE.release()
+                with suppress(apsw.ConnectionClosedError):
+                    handle.set_cache(self._own_kib)
             self._finish(self)
 
     def __del__(self) -> None:
