@@ -61,6 +61,9 @@ class Slot(Typed):
     declared: bool = False
     implicit: bool = False
 
+    def __hash__(self) -> int:
+        return self.index  # the compiler looks up each slot several times, and few share an index
+
 
 @immutable
 class Const(Typed):
