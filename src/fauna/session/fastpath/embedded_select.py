@@ -52,26 +52,23 @@ def cached_select(session: State, statement: PreparedStatement, values: Sequence
 
 def select_again(session: State, kept: CachedSelect, values: Sequence[Any]) -> list[Row] | None:
     """Return all rows; or None, having done nothing, to fall back to the general executor."""
-    classes, transactions = kept.classes, session.transactions
-    if len(values) != len(classes) or transactions.explicit or not transactions.autocommit or transactions.within:
+    transactions = session.transactions
+    if [*map(type, values)] != kept.classes or transactions.explicit or not transactions.autocommit or transactions.within:
         return None
-    for place in range(len(values)):
-        if type(values[place]) is not classes[place]:
-            return None
     if not may_run(session, kept.scope_key, kept.plan.requirements):
         return None
     statement = begin(session, kept.text, (), False, time())
     session.new_context(storing=False)
-    shard = session.storage.shards[SINGLE_SHARD]
+    shard: Any = session.storage.shards[SINGLE_SHARD]
     try:
-        rows = list(shard.query(kept.plan.statement, values, inline=False, watch=session.watch))
+        rows: list[Row] = shard.reads.all_rows(kept.plan.statement, values, session.watch)
     except Exception as problem:  # noqa: BLE001 (the usual way meets the same, and says it)
         if session.watch.interrupted:
             raise failed(session, problem) from None
         statement.retried = True
         return None
     else:
-        transactions.end_autocommit_read()
+        transactions.next.clear()
         session.status_counters.counts["Com_select"] += 1
         session.diagnostics.row_count, session.diagnostics.found_rows = -1, len(rows)
         return rows

@@ -35,7 +35,7 @@ from fauna.shard.sqlite.transactions.snapshots import Snapshot
 from fauna.shard.sqlite.transactions.views import View, Views
 from fauna.shard.sqlite.writer import take, take_soon
 from fauna.shard.statement_thread import this_thread
-from fauna.sqltypes import MustMove
+from fauna.sqltypes import MustMove, Row
 
 LATEST: Final = sys.maxsize
 _TESTED_MAX: Final = 48  # commits and rows that a query is tested against; with more, a view is cheaper
@@ -89,6 +89,27 @@ class Reads:
             if rows is not None:
                 return rows
         return self.on_file(statement.sql, params, statement.tables, reader, snapshot, watch, inline)
+
+    def all_rows(self, statement: Planned, params: Params, watch: Watch | None) -> list[Row]:
+        """Do `query` with fewer calls, off the event loop, for the only query of a statement outside a transaction."""
+        image = self._image
+        if statement.is_pure and self._enter_image(statement, params, None, None, True):
+            is_long = False
+            try:
+                if not image.depth:
+                    image.handle.guard.start(watch, inline=True)
+                    rows: list[Row] | None = image.handle.in_c.rows(statement.sql, params)
+                    if rows is not None:
+                        return rows
+            except MustMove, apsw.Error:
+                image.handle.guard.forget_stats()
+                this_thread.context.discard_warnings(0)
+                is_long = True
+            finally:
+                self._latch.release()
+            if is_long:
+                return list(self.on_file(statement.sql, params, statement.tables, None, None, watch, False))
+        return list(self.query(statement, params, None, None, watch, False))
 
     def in_image(self, sql: str, params: Params, watch: Watch | None, inline: bool) -> MemoryRows | None:
         """Run a short query in the image, under the latch. A long one raises MustMove if `inline`, and otherwise gives None."""
