@@ -1,5 +1,7 @@
 """LOAD DATA on a real server."""
 
+import random
+
 import pytest
 
 from tests.harness import faunadb
@@ -40,6 +42,21 @@ def test_an_expression_keeps_the_bytes_or_warns(clients, tmp_path, charset, colu
     found = []
     for client in clients:
         warnings = run(client, f"CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, c {column})", load, "SHOW WARNINGS")
+        found.append((warnings, run(client, "SELECT * FROM t ORDER BY id")))
+    assert found[0] == found[1]
+
+
+@pytest.mark.parametrize("given", [False, True])
+def test_runs_of_lines_between_duplicates_and_odd_values(clients, tmp_path, given):
+    dice, lines = random.Random(given), []
+    for number in range(1, 3000):
+        a, b = dice.randrange(number) if dice.random() < 0.01 else number, 999 if dice.random() < 0.005 else 1
+        lines.append(f"{number if given else '\\N'}\t{a}\t{b}\n")
+    (tmp_path / "f").write_text("".join(lines))
+    found = []
+    for client in clients:
+        run(client, "CREATE OR REPLACE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, a INT UNIQUE, b TINYINT)")
+        warnings = run(client, f"LOAD DATA LOCAL INFILE '{tmp_path}/f' INTO TABLE t", "SHOW WARNINGS")
         found.append((warnings, run(client, "SELECT * FROM t ORDER BY id")))
     assert found[0] == found[1]
 

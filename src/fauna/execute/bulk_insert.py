@@ -1,4 +1,4 @@
-"""The bulk INSERT fast path: `fauna.native` parses the rows of `VALUES (…), (…), …` while they are written."""
+"""Rows in bulk: `fauna.native` parses those of `VALUES (…), (…), …` or of a file while they are written."""
 
 from __future__ import annotations
 
@@ -60,3 +60,17 @@ class BulkRows:
                     fill(run, row, left)
                 yield row
                 context.row += 1
+
+
+@dataclass(frozen=True, slots=True)
+class FileRows:
+    """The arguments of the rows of LOAD DATA.
+
+    ready  the stored values of the rows that come next, as far as they are read already. A taker deletes those that it takes
+    """
+
+    rows: Iterator[Args]
+    ready: list[Any]
+
+    def __iter__(self) -> Iterator[Args]:
+        return self.rows

@@ -13,7 +13,7 @@ from fauna.access.secrets.hashes import Hashes
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import SqlError
 from fauna.execute.auto_increment import CounterExhausted
-from fauna.execute.bulk_insert import BulkRows
+from fauna.execute.bulk_insert import BulkRows, FileRows
 from fauna.execute.engine import COMPILER
 from fauna.execute.references import hold_parents
 from fauna.execute.row_buffer import RowBuffer
@@ -97,6 +97,7 @@ class Inserter:
     tail       the arguments of the rest of the statement
     only_row   VALUES has a single row: as in MariaDB, IGNORE does not exempt it from a CHECK
     row_id     the hidden row id of the current row
+    ready      as in `FileRows`, if they can be inserted in runs
     updates    precomputed ON DUPLICATE KEY UPDATE values for the remaining rows
     """
 
@@ -112,6 +113,7 @@ class Inserter:
         self.last_writer: Statements | None = None
         self.numbering = RowNumbering(run, plan, counts, rows_known)
         self.row_id = 0
+        self.ready: list[Any] = []
         self.updates: deque[Sequence[Stored]] = deque()
         named = plan.spread_keys or plan.parents or plan.upsert is not None or plan.replacement is not None
         self.names = [column.name.lower() for column in plan.columns] if named else []
@@ -164,14 +166,15 @@ class Inserter:
     def insert_mostly_new(self, bulk: BulkRows) -> None:
         """Write rows that may have duplicates one by one, but insert each run of new rows at once."""
         run, context, counts, streak = self.run, self.run.context, self.counts, 0
-        context.row = 1
+        context.row, needed = 1, _NEW_ROWS_MIN
         for rows, leftovers in bulk.parsed(run.supply):
             at = 0
             while at < len(rows):
                 row = rows[at]
-                if streak >= _NEW_ROWS_MIN and type(row) is tuple:
+                if streak >= needed and type(row) is tuple:
                     done = self._insert_run(list(takewhile(lambda each: type(each) is tuple, rows[at:])))
-                    at, context.row, streak = at + done, context.row + done, streak if done else 0
+                    at, context.row = at + done, context.row + done
+                    streak, needed = (streak, _NEW_ROWS_MIN) if done else (0, 2 * needed)
                     continue
                 if type(row) is list:
                     bulk.fill(run, row, leftovers[at])
@@ -371,7 +374,11 @@ class Inserter:
     def _by_batches(self, home: Statements, rows: Iterator[Sequence[Stored]]) -> None:
         """Insert in batches, skipping duplicates; a batch that contains one is retried row by row."""
         context, numbering = self.run.context, self.numbering
+        ready, expects_run = self.ready, True
         while True:
+            if ready:
+                del ready[: (done := self._insert_run(ready))]
+                context.row, expects_run = context.row + done, done >= _NEW_ROWS_MIN
             batch: list[tuple[Sequence[Stored], int]] = []
             numbered: list[Sequence[Stored]] = []
             begin, first = len(context.warnings), 0
@@ -385,6 +392,8 @@ class Inserter:
                         numbering.settle()
                         first = first or numbering.generated
                     numbered.append(row)
+                    if expects_run and len(ready) >= _NEW_ROWS_MIN:
+                        break
                 if not batch:
                     return
                 written = self._write_many(home, numbered)
@@ -809,6 +818,8 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
             rows = _queried(run, plan, tail, opened) if plan.selected is not None else _rows(run, plans)
         if hashes is not None and not hashes.alone:
             rows = inserter.hashed(rows, hashes)
+        if isinstance(first, FileRows) and inserter.inserts_runs:
+            inserter.ready = first.ready
         if isinstance(first, BulkRows) and inserter.inserts_runs:
             inserter.insert_mostly_new(first)
         else:

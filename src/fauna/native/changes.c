@@ -34,7 +34,8 @@ static Py_ssize_t row_size(PyObject *row) {
   Py_ssize_t size = 0;
   for (Py_ssize_t i = 0, count = row == Py_None ? 0 : PyTuple_Size(row); i < count; i++) {
     PyObject *value = PyTuple_GetItem(row, i);
-    size += 8 + (PyUnicode_CheckExact(value) ? PyUnicode_GetLength(value) : PyBytes_CheckExact(value) ? PyBytes_Size(value) : 0);
+    PyTypeObject *type = Py_TYPE(value);
+    size += 8 + (type == &PyUnicode_Type ? PyUnicode_GetLength(value) : type == &PyBytes_Type ? PyBytes_Size(value) : 0);
   }
   return size;
 }
@@ -329,7 +330,9 @@ static PyObject *changes_of_rows(PyObject *module, PyObject *arguments) {
   const char *key = strchr(types, 'K');
   if (key == NULL || width != PyTuple_Size(places) || at < 0) return wrong("each column needs a place and a type, and one is the rowid");
   PyObject *changes = PyList_New(0), *row;
-  while (changes != NULL && at < PyList_Size(rows) && (row = stored_row(PyList_GetItem(rows, at++), places, types, rowid++)) != NULL) {
+  for (Py_ssize_t size = 0; changes != NULL && at < PyList_Size(rows) && size < LARGE_BYTES; at++) {
+    if ((row = stored_row(PyList_GetItem(rows, at), places, types, rowid++)) == NULL) break;
+    size += row_size(row);
     PyObject_GC_UnTrack(row); /* it has only plain values */
     PyObject *change = PyTuple_Pack(4, table, PyTuple_GetItem(row, key - types), Py_None, row);
     if (change == NULL || PyList_Append(changes, change) < 0) Py_CLEAR(changes);
@@ -357,7 +360,7 @@ static PyMethodDef functions[] = {
     {"prepare", prepare, METH_VARARGS, "Prepare a statement for `apply_changes`. It must be freed before its connection is closed."},
     {"apply_changes", apply_changes, METH_VARARGS, "Apply changes from a position on; stop at one that has no statement."},
     {"insert_changes", insert_changes, METH_VARARGS, "Apply insertions up to one that breaks a constraint, and return their count."},
-    {"changes_of_rows", changes_of_rows, METH_VARARGS, "Return the insertions of rows, up to one that is not stored as it is given."},
+    {"changes_of_rows", changes_of_rows, METH_VARARGS, "Return the insertions of rows, up to a megabyte or one that is stored differently."},
     {"has_large", has_large, METH_O, "Return whether one of the values is a text or bytes of a megabyte or more."},
     {NULL, NULL, 0, NULL},
 };

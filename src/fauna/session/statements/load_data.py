@@ -13,6 +13,7 @@ from fauna.access.secrets.hashes import HashesPending
 from fauna.catalog.charsets import charset_of, must_charset
 from fauna.catalog.schema import Column, Table
 from fauna.errors import STOPPED, SqlError, error, unsupported
+from fauna.execute.bulk_insert import FileRows
 from fauna.parser import ast
 from fauna.parser.trees import replaced
 from fauna.plan.context import StatementContext
@@ -44,7 +45,7 @@ if TYPE_CHECKING:
 
 BLOB_WIDTH: Final = 256  # the width of a TEXT column in a fixed-width row
 DOUBLE_WIDTH: Final = 22
-FRONT_ROWS: Final = 256
+FRONT_ROWS: Final = 512
 HASHED_AHEAD_BYTES: Final = 16 * 1024 * 1024  # of a file, held in memory meanwhile
 _RESTARTS_MAX: Final = 8
 _PASSWORD: Final = SqlType(Kind.LONGTEXT, BYTES_MAX[Kind.LONGTEXT], collation="utf8mb4_bin")
@@ -86,6 +87,7 @@ class _Load:
         self.file = FileText(must_charset(statement.charset or str(session.variables.values["character_set_database"])))
         self.variable_type = variable_type(self.file, "" if statement.charset else session.variables.values["collation_database"])
         self.layout = self._layout()
+        self._ready: list[Any] = []  # see `FileRows`
         self.copies: list[tuple[int, Column | None]] = []  # further arguments: a field for a column, or its invalid bytes
         self.lossy: list[tuple[int, Column]] = []  # the fields that an expression reads as text for a character column
         self.insert = self._insert()
@@ -222,11 +224,12 @@ class _Load:
         if plan.sequences:
             session.sequences_ready(plan.sequences)
         plan, front = self._plain(plan)
+        self._ready = []
         rows = self._rows(pieces, context, front)
         if plan.triggered or plan.requirements.calls:  # their bodies see the record's variables, and the earlier rows
             plan, rows = replace(plan, triggered=True), self._with_variables(rows)
         with session.hashes.at_once():
-            run, file = run_plans.run_of(session, transaction, context), [(plan, rows)]
+            run, file = run_plans.run_of(session, transaction, context), [(plan, FileRows(rows, self._ready))]
             counts = run_plans.written(session, plan, run, lambda run: session.executor.insert(run, file, ()))
         run_plans.keep_generated_id(session, plan, session.diagnostics.context, counts)
         session.status_counters.count("Innodb_rows_inserted", counts.records - (0 if replacing else counts.duplicates))
@@ -315,7 +318,10 @@ class _Load:
         try:
             for record, more in _stoppable(records(pieces, self.layout, file.charset.name, front), context):
                 if more is None:
-                    for row in record:
+                    ready = self._ready
+                    ready += record
+                    while ready:
+                        row = ready.pop(0)
                         number, left_out = context.row, context.left_out
                         yield row
                         if context.left_out > left_out:

@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from contextlib import closing, suppress
 from functools import partial
 from itertools import batched, islice
-from typing import Any, Final
+from typing import Any, Final, cast
 
 import apsw
 
@@ -647,7 +647,7 @@ class Statements:
             if not changes:
                 return Written(0, 0)
             self._take(capture, changes)
-            return Written(len(changes), changes[-1][1])
+            return Written(len(changes), cast(int, changes[-1][1]))
         except BaseException as failed:  # noqa: BLE001 (it is raised again, translated)
             if changes and len(transaction.changes) == mark:  # interrupted before they were recorded
                 self._image.drop()
