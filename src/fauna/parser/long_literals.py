@@ -159,17 +159,19 @@ class _Reader:
         self._data = data
         self._position = start  # up to which `texts` goes
         self._patterns = _patterns(flags)
+        self._quicker = _patterns(flags | NO_BACKSLASH_ESCAPES)  # the same where there is no backslash
         self._quotes = (_SINGLE,) if flags & ANSI_QUOTES else (_SINGLE, _DOUBLE)
         self._escapes = not flags & NO_BACKSLASH_ESCAPES
         self._charset = charset
         self._key = secrets.token_bytes(12)
 
     def read(self) -> None:
-        data, passed = self._data, self._patterns.passed
+        data = self._data
         while self._position < len(data):
             start = self._position
             quotes = _QUOTES.match(data, start + PIECE_BYTES - 1)  # the first half of a doubled quote would end its string
-            found = passed.match(data, start, quotes.end() if quotes is not None else start + PIECE_BYTES)
+            limit = quotes.end() if quotes is not None else start + PIECE_BYTES
+            found = (self._patterns if data.find(b"\\", start, limit) >= 0 else self._quicker).passed.match(data, start, limit)
             assert found is not None, "the pattern also matches the empty string"
             end = found.end()
             if end == start:
