@@ -269,8 +269,8 @@ class Ticket(Protocol):
         """Arrange for `notifier` (see `fauna.native`) to be signalled without Python; return False if only `on_done` works."""
         ...
 
-    def sync_here(self) -> None:
-        """If the ticket waits only for a sync that has not begun, do that sync in this thread. `check` reports its failure."""
+    def sync_here(self) -> bool:
+        """If the ticket waits only for a sync that has not begun, do that sync in this thread. Return `done()`."""
         ...
 
     def check(self) -> None:

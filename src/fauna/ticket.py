@@ -44,8 +44,8 @@ class OneShot:
     def signal_natively(self, notifier: Any) -> bool:
         return False
 
-    def sync_here(self) -> None:
-        pass
+    def sync_here(self) -> bool:
+        return self.done()
 
     def wait(self, timeout_s: float | None = None) -> bool:
         if not self._done:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Protocol
 
-from fauna.sqltypes import ResultColumn
+from fauna.sqltypes import ResultColumn, Ticket
 
 
 class PacketForm:
@@ -35,6 +35,11 @@ class Replies(Protocol):
 
     tracks: bool
     repeatable: tuple[ResultColumn, ...] | None
+
+    @property
+    def sync_if_alone(self) -> Callable[[Ticket], bool]:
+        """Makes a commit durable at once if no other client would wait for that, and returns whether it has."""
+        ...
 
     def first_form(self, columns: tuple[ResultColumn, ...]) -> PacketForm:
         """Return the encoding of a result with these columns. Clients share it, so the caller sets `sort` for each use."""

@@ -38,8 +38,8 @@ class InlineSyncs:
         began_s = monotonic()
         if began_s < self._resumes_s:
             return False
-        commit.sync_here()
+        is_done = commit.sync_here()
         took_s = monotonic() - began_s
         if took_s > SLOW_SYNC_S:
             self._resumes_s = began_s + took_s * PAUSE_TIMES
-        return commit.done()
+        return is_done

@@ -149,7 +149,7 @@ class Session(State):
                                 return self._flat.run(path, plan, args, text, digest, inline, replies)
                             break
                 elif (words := of_text(text)) is not None:
-                    return self._flat.run(PATHS[type(words)], words, (), text, text, inline, replies)
+                    return self._flat.run(PATHS[type(words)], words, (), text, plain, inline, replies)
                 elif normalized is None and len(text) < CHARACTERS_MIN:
                     normalized = normalize(text, scope.flags)
             if normalized is not None and (normalized.rows > 1 or normalized.more) and (plans := plans_of_rows(self, normalized)):

@@ -235,13 +235,13 @@ class Transactions:
         else:
             if isolation > REPEATABLE_READ and self._storage.is_copy:  # beside one writer, a snapshot is serializable
                 isolation = REPEATABLE_READ
-            terms = TransactionOptions(
-                isolation, False, self._lock_wait_timeout_s(), self._watch, alone, self._user, self._checks
-            )
-            transaction = self._storage.engine.begin(terms)
+            transaction = self._storage.engine.begin(self._terms(isolation, alone))
         if consistent_snapshot and isolation >= REPEATABLE_READ:
             transaction.open_snapshot()
         return transaction
+
+    def _terms(self, isolation: Isolation, alone: bool) -> TransactionOptions:
+        return TransactionOptions(isolation, False, self._lock_wait_timeout_s(), self._watch, alone, self._user, self._checks)
 
     @property
     def level(self) -> Isolation:
@@ -373,6 +373,20 @@ class Transactions:
         if self.current is None:
             self.current = self._open(READ_COMMITTED, alone=True)
         return self.current
+
+    def terms_alone(self) -> TransactionOptions | None:
+        """Return what `begin_alone` takes for a write outside a transaction, until a variable or SET TRANSACTION changes it.
+
+        None: such a write needs `for_writing`."""
+        values = self._variables.values
+        if not values["autocommit"] or values["transaction_read_only"] or self.next.read_only or self.remote is not None:
+            return None
+        return self._terms(READ_COMMITTED, True)
+
+    def begin_alone(self, terms: TransactionOptions) -> Transaction:
+        self.opened = Opened(next(_numbers), time.time(), READ_COMMITTED)
+        self.current = transaction = self._storage.engine.begin(terms)
+        return transaction
 
     def for_definition(self) -> ExclusiveTransaction:
         """Return the transaction of a DDL statement, as `for_statement` does."""

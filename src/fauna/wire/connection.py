@@ -91,7 +91,6 @@ class Connection(asyncio.Protocol):
         self.since = server.loop.time()
         self._inline_syncs = server.inline_syncs
         self._received_from = server.inline_syncs.received_from
-        self._note_commit = server.workers.note_commit
 
     # --- the socket ------------------------------------------------------------------------------------------------
 
@@ -119,7 +118,6 @@ class Connection(asyncio.Protocol):
 
     def sync_if_alone(self, commit: Ticket) -> bool:
         """Sync a commit on the loop, unless another client or a further command would wait for that. Return whether it has."""
-        self._note_commit(self.connection_id)
         syncs = self._inline_syncs
         return syncs.is_alone(self.connection_id) and not self.incoming.reader.buffered() and syncs.sync(commit)
 
@@ -250,8 +248,10 @@ class Connection(asyncio.Protocol):
         self.incoming.busy = False
         if self.close_when_done:
             self.close()
-        else:
+        elif self.incoming.stopped or self.incoming.reader.buffered():
             self.incoming.pump()
+        else:
+            self.incoming.drained()
 
     # --- closing ---
 

@@ -7,7 +7,7 @@ from functools import partial
 
 from fauna.result import LocalInfile, Result
 from fauna.result.packets import PacketForm
-from fauna.sqltypes import ResultColumn
+from fauna.sqltypes import ResultColumn, Ticket
 from fauna.wire import replies
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.command_reply import CommandReply
@@ -34,6 +34,8 @@ class Execution:
         self._form: PacketForm  # the last `packet_form`
         self._deprecate_eof = reply.deprecate_eof
         self.tracks = reply.tracks
+        self.sync_if_alone = reply.connection.sync_if_alone
+        self._note_commit = partial(reply.connection.server.workers.note_commit, reply.connection.connection_id)
         self.repeatable: tuple[ResultColumn, ...] | None = None
         self._charsets = charsets
         self._cursors = cursors
@@ -89,10 +91,12 @@ class Execution:
             reply.end_result(self._form.sequence + packets[1] + 1)
             return
         if result.durable is not None:
-            if not (result.durable.done() or reply.connection.sync_if_alone(result.durable)):
-                reply.wait_for(result.durable, self.send_result, result)
-                return
-            result.durable.check()
+            if result.durable.done() or self.sync_if_alone(result.durable):
+                self._send_durable(result, result.durable)
+            else:
+                self._note_commit()
+                reply.wait_for(result.durable, self._send_durable, result, result.durable)
+            return
         if result.columns is not None:
             if self.cursor_for is not None:
                 self._cursors.open(self.cursor_for, result, result.columns)
@@ -106,3 +110,8 @@ class Execution:
             replies.ok(reply.sequence, result.affected_rows, result.insert_id, status, result.warnings, result.info, state)
         )
         reply.end_result(reply.sequence + 1)
+
+    def _send_durable(self, result: Result, durable: Ticket) -> None:
+        durable.check()
+        result.durable = None
+        self.send_result(result)

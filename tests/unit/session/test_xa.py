@@ -218,7 +218,7 @@ def test_a_failed_prepare_rolls_back_on_every_shard(node: Instance, monkeypatch:
     session = connect(node)
     ask(session, "XA START 'f'", "UPDATE d.t SET v = 11", "XA END 'f'")
 
-    def full(frames: object) -> None:
+    def full(frames: object, unsynced: int) -> None:
         raise error("DISK_FULL", "no room for the log")
 
     monkeypatch.setattr(node.storage.engine.log, "append", full)

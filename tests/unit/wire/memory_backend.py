@@ -58,8 +58,8 @@ class TestTicket:
                 return
         callback()
 
-    def sync_here(self) -> None:
-        pass
+    def sync_here(self) -> bool:
+        return self.done()
 
     def signal_natively(self, notifier: object) -> bool:
         return False

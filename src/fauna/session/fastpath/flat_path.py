@@ -24,6 +24,7 @@ from fauna.session.statement import Statement
 from fauna.session.status import statement_timing
 from fauna.session.status.digests import Digests
 from fauna.session.transactions import Transactions
+from fauna.shard.shard import TransactionOptions
 from fauna.sqltypes import Ticket
 
 Path = Callable[["FlatPath", Any, Any, Replies | None], bytes | Result | None]
@@ -47,12 +48,13 @@ class FlatPath:
     inline     it runs on the event loop
     status     the status flags outside a transaction
     may_write  nothing in the session's own state asks more of a write or a commit
+    alone      the terms of a write's own transaction, if it gets one and they are the session's usual ones
     numbers_plainly  AUTO_INCREMENT counts in ones
     """
 
     __slots__ = (
-        "_clock", "_digests", "_slow_us", "_statement", "_statistics", "_watch", "context", "counts", "diagnostics", "inline",
-        "may_write", "numbers_plainly", "session", "status", "storage", "supply", "transactions",
+        "_clock", "_digests", "_slow_us", "_statement", "_statistics", "_watch", "alone", "context", "counts", "diagnostics",
+        "inline", "may_write", "numbers_plainly", "session", "status", "storage", "supply", "transactions",
     )  # fmt: skip
 
     def __init__(self, session: State) -> None:
@@ -68,6 +70,7 @@ class FlatPath:
         self._digests: Digests | None = None  # set if it times the statements itself
         self._slow_us = self.status = 0
         self.inline = self.may_write = self.numbers_plainly = False
+        self.alone: TransactionOptions | None = None
         self.context: StatementContext
         self.transactions: Transactions
 
@@ -144,6 +147,7 @@ class FlatPath:
         self.context = session.new_context(storing=False)
         self.transactions, self.inline, self.status = transactions, inline, session.scope.status
         self.may_write = not (values["sql_warnings"] or session.client.read_scope) and values["completion_type"] == "NO_CHAIN"
+        self.alone = transactions.terms_alone()
         self.numbers_plainly = values["auto_increment_increment"] == 1 and not values["insert_id"]
         self._digests = session.digests if OBSERVERS == _ONLY_TIMING else None
         self._slow_us = values["long_query_time"] * 1_000_000
@@ -155,7 +159,9 @@ class FlatPath:
         """Return the answer of a statement without rows."""
         self.diagnostics.row_count = affected
         status = self.status | STATUS_IN_TRANSACTION if self.transactions.explicit else self.status
-        if replies is not None and durable is None:
+        if replies is not None and (durable is None or replies.sync_if_alone(durable)):
+            if durable is not None:
+                durable.check()
             return ok_packet(1, affected, insert_id, status, self.context.warnings_count, info)
         result = Result(None, None, self.context.warnings_count, status, durable)
         result.affected_rows, result.insert_id, result.info = affected, insert_id, info

@@ -22,6 +22,7 @@ _STATEMENTS: Final[dict[str, ast.Statement]] = {
 }
 _KNOWN: Final = _STATEMENTS | {f"{words};": statement for words, statement in _STATEMENTS.items()}
 WORDS_CHARACTERS_MAX: Final = max(map(len, _KNOWN))
+_CHARACTERS_MAX: Final = 100
 # Frameworks quote a new name each time, so the parse cache never has these texts.
 _SAVEPOINT: Final = re.compile(r"(RELEASE )?SAVEPOINT `([A-Za-z0-9_]{1,64})`")
 
@@ -42,9 +43,10 @@ def of_words(text: str) -> ast.Statement | None:
 
 def of_text(text: str) -> ast.Statement | None:
     """Return the statement for a text of either kind, or None."""
-    if len(text) <= WORDS_CHARACTERS_MAX and (found := _KNOWN.get(text) or of_words(text)) is not None:
+    if (found := _KNOWN.get(text)) is not None or len(text) > _CHARACTERS_MAX:
         return found
-    return of_savepoint(text) if text.startswith(("SAVEPOINT ", "RELEASE ")) else None
+    text = text.strip(" \t\r\n")
+    return of_savepoint(text) or of_words(text)
 
 
 def begin(flat: FlatPath, statement: ast.Statement, args: object, replies: Replies | None) -> bytes | Result | None:

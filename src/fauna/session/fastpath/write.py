@@ -34,9 +34,12 @@ def writer_for(flat: FlatPath, plan: QueryPlan | InsertPlan | UpdatePlan | Delet
         return None
     transaction: Any = transactions.current
     if transaction is None or (writer := transaction.statements.get(SINGLE_SHARD)) is None:  # one that has ended has none
-        if transactions.is_read_only:
+        if transaction is None and flat.alone is not None and not transactions.explicit:
+            transaction = transactions.begin_alone(flat.alone)
+        elif transactions.is_read_only:
             return None
-        transaction = transactions.for_writing()
+        else:
+            transaction = transactions.for_writing()
         writer = transaction.writer(SINGLE_SHARD)
     transaction.lock()
     if session.scope.catalog is not storage.catalog or storage.gate is not None:

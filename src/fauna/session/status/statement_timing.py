@@ -33,22 +33,26 @@ def observe(session: State, statement: Statement, count: int) -> None:
 
 def record(session: State, statement: Statement) -> None:
     """Time a statement whose result is complete, or a batch."""
-    now_s, digests, batch, errno = time(), session.digests, statement.batch, statement.errno
+    digests, batch, errno = session.digests, statement.batch, statement.errno
     if digests is None:  # sessions without statistics also keep a retried statement in `untimed`
         return
     text = statement.text if batch is None else batch.text
     digest = digests.latest.get(statement.digest or text)
     if errno == _PARSE_ERROR:  # a secret without quotes would pass for a name
-        digest = digests.named(None, UNREADABLE, now_s)
+        digest = digests.named(None, UNREADABLE, time())
     elif digest is None or digest.database != session.database:
-        digest = digests.find(session.database, statement.digest, text, session.scope.flags, now_s, session.used_flags)
+        digest = digests.find(session.database, statement.digest, text, session.scope.flags, time(), session.used_flags)
     if errno:
         digest.errors += 1
         digests.errors += 1
-    durations = ((max(int((now_s - statement.received_s) * 1_000_000), 0), 1),) if batch is None else batch.durations
-    for duration_us, count in durations:
-        digest.latencies.add(duration_us, count, now_s)
-        if duration_us >= session.variables.values["long_query_time"] * 1_000_000:
+    slow_us = session.variables.values["long_query_time"] * 1_000_000
+    if batch is None:
+        if (duration_us := digest.latencies.add_since(statement.received_s)) >= slow_us:
+            count_slow(session, digest, duration_us, 1, errno)
+        return
+    for duration_us, count in batch.durations:
+        digest.latencies.add(duration_us, count, time())
+        if duration_us >= slow_us:
             count_slow(session, digest, duration_us, count, errno)
 
 

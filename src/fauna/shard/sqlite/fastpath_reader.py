@@ -61,7 +61,7 @@ class PacketReader:
         rows = NotImplemented if query is None else query.tuples(params, self._rows_max, _ROWS_BYTES_MAX)
         if rows is None:
             raise MustMove
-        return None if rows is NotImplemented else rows  # type: ignore[no-any-return]
+        return None if rows is NotImplemented else rows
 
     def _prepared(self, sql: str) -> Query | None:
         if len(self._queries) >= self._kept_max:

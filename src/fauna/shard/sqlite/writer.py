@@ -82,7 +82,7 @@ class ShardFile:
     version, committing, generation   tell the read connections, also those in C, when their state is outdated
     showing      held from before an exclusive transaction gets its time until it is visible
     is_unsynced  it has a block that neither it nor the log has durably
-    promised     the bytes that the commits which it lacks may add to its WAL; room: the WAL's `WalPreallocator`
+    promised     the bytes of WAL that all logged commits may need; kept: those of the applied ones; room: the WAL's space
     failure      why the last commits could not be applied, or None
     has_written, changed   whether the exclusive transaction has written, and the tables whose rows it has changed
     prebuilt     stands in for DDL statements; see shadow_table.py
@@ -98,7 +98,7 @@ class ShardFile:
         self.lock, self.showing = threading.Lock(), threading.Lock()
         self._holder = 0  # the thread that has the lock for the engine's own work
         self.backlog: deque[Any] = deque()
-        self.applied = self.last_large = self.commits = self.version = self.promised = 0
+        self.applied = self.last_large = self.commits = self.version = self.promised = self.kept = 0
         self.room = checkpointer.room
         self.log_number = int(self._connection.execute(READ_LOG_NUMBER).get or 0)
         self.height = sealer.height if sealer is not None else 0
@@ -154,12 +154,12 @@ class ShardFile:
                 self.lock.release()
         return True
 
-    def reserve(self) -> bool:
-        """Extend the WAL by what is promised. Return False if the disk lacks that; a file that stays busy is left as it is."""
+    def reserve(self, size: int) -> bool:
+        """Have so many bytes behind the WAL. Return False if the disk lacks them; a file that stays busy is left as it is."""
         if not self.lock.acquire(timeout=MOMENT_S):
             return True
         try:
-            return self.room.reserve(self.promised)
+            return self.room.reserve(size)
         finally:
             self.lock.release()
 
@@ -189,7 +189,7 @@ class ShardFile:
             if shard.watches:
                 shard.tell_watchers(commit)
             entry.applied()
-        self.applied = commits[-1].position
+        self.applied, self.kept = commits[-1].position, entry.promised
         for _ in commits:
             self.backlog.popleft()
         shard.engine.grown()

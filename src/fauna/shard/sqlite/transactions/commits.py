@@ -70,16 +70,18 @@ class Entry:
 
     rows      what the shard's file gets besides the transaction's changes: counters and the block
     counters  the AUTO_INCREMENT counters that it raises, by table id
+    promised  `ShardFile.promised` with this entry
     parts     yields the parts of a large block
     """
 
-    __slots__ = ("block", "counters", "defines", "parts", "rows", "sealed", "shard", "unsealed")
+    __slots__ = ("block", "counters", "defines", "parts", "promised", "rows", "sealed", "shard", "unsealed")
 
     def __init__(self, shard: ShardParts) -> None:
         self.shard = shard
         self.sealed = _Payload()
         self.unsealed: _Payload | None = None
         self.defines = False
+        self.promised = 0
         self.rows: list[Change] = []
         self.counters: tuple[tuple[int, int], ...] = ()
         self.block: tuple[int, bytes, bytes, bytes] | None = None

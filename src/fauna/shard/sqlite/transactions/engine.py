@@ -281,20 +281,18 @@ class Engine:
 
     def _takes_room(self, commit: Commit, needed: int) -> bool:
         if self._reserved + needed + _ROOM_SPARE > self._room:
-            if not self._pending:
-                behind = [shard for shard in self.shards if shard.file.backlog]
-                self._reserved *= bool(behind)
-                for shard in self.shards:
-                    shard.file.promised *= shard in behind
+            if not self._pending and not any(shard.file.backlog for shard in self.shards):
+                self._reserved = 0
             self._room = self._free_bytes()
             if self._reserved + needed + _ROOM_SPARE > self._room:
                 return False
         self._reserved += needed
-        for shard in commit.entries:
+        for shard, entry in commit.entries.items():
             file = shard.file
-            file.promised = min(file.promised + needed, _ALLOCATED_MAX)
-            if file.promised > file.room.spare and not file.reserve():
+            due = min(file.promised + needed - file.kept, _ALLOCATED_MAX)
+            if due > file.room.spare and not file.reserve(due):
                 return False
+            entry.promised = file.promised = file.promised + needed
         return True
 
     def _free_bytes(self) -> int:

@@ -26,6 +26,7 @@ from fauna.shard.sqlite import skip_locked
 from fauna.shard.sqlite.compile.conditions import free
 from fauna.shard.sqlite.connection import LARGE_BYTES, Mode
 from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.fastpath_reader import PacketReader
 from fauna.shard.sqlite.fastpath_stream import PacketStream
 from fauna.shard.sqlite.parts import ShardParts, TransactionParts
 from fauna.shard.sqlite.reader_pool import AnyRows
@@ -334,9 +335,8 @@ class Statements:
                 transaction.lock_rows(table, rowids[0], shared=shared)
             if transaction.stale is not None:
                 transaction.stale.refreshed.add((name, rowids[0][0]))
-            found: Packets | list[Row] | None
-            found = handle.in_c.rows(statement.sql, params) if form is None else handle.in_c.packets(statement.sql, params, form)
-            return found
+            in_c: PacketReader = handle.in_c
+            return in_c.rows(statement.sql, params) if form is None else in_c.packets(statement.sql, params, form)
         except apsw.Error, EngineError, MustMove:
             return None
         except SqlError as problem:

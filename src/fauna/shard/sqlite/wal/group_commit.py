@@ -42,12 +42,13 @@ class CommitTicket(OneShot):
         return self._group.is_over(self.number)
 
     def check(self) -> None:
-        self._group.check_commit(self.number)
+        if self._group.syncs.problem:
+            self._group.check_commit(self.number)
 
     def wait(self, timeout_s: float | None = None) -> bool:
         if not self._group.wait(self.number, timeout_s):
             return False
-        self._group.check_commit(self.number)
+        self.check()
         return True
 
     def on_done(self, callback: Callable[[], None]) -> None:
@@ -57,8 +58,8 @@ class CommitTicket(OneShot):
     def signal_natively(self, notifier: Any) -> bool:
         return self._group.ask(self.number, notifier)
 
-    def sync_here(self) -> None:
-        self._group.wait(self.number, 0)
+    def sync_here(self) -> bool:
+        return self._group.wait(self.number, 0)
 
     def complete(self, error: FaunaError | None = None) -> None:
         """Run the callbacks of the finished ticket."""
