@@ -10,7 +10,7 @@ from fauna.execute.run import Args, Run
 from fauna.plan.parameters import BuildOne, Supply
 from fauna.sqltypes import Stored
 
-PIECE_ROWS: Final = 256
+PIECE_ROWS: Final = 512
 
 Leftovers = tuple[tuple[int, str], ...]
 """The fields of a row that are not plain, each with its position and its text."""

@@ -157,24 +157,26 @@ class Inserter:
 
     @property
     def inserts_runs(self) -> bool:
-        """Return whether rows may have duplicates, and one that has none needs nothing but a plain INSERT."""
+        """Return whether a row that has no duplicate needs nothing but a plain INSERT."""
         plan = self.plan
-        if plan.is_plain or plan.place is not None or self.run.reserve_ids is not None or not plan.has_independent_rows:
+        if plan.place is not None or self.run.reserve_ids is not None or not plan.has_independent_rows:
             return False
         return not (plan.triggered or plan.sequences or plan.returning or plan.view_check or plan.policy_check or self.parents)
 
     def insert_mostly_new(self, bulk: BulkRows) -> None:
         """Write rows that may have duplicates one by one, but insert each run of new rows at once."""
         run, context, counts, streak = self.run, self.run.context, self.counts, 0
-        context.row, needed = 1, _NEW_ROWS_MIN
+        least = needed = 0 if self.plan.is_plain else _NEW_ROWS_MIN
+        context.row = 1
         for rows, leftovers in bulk.parsed(run.supply):
             at = 0
             while at < len(rows):
                 row = rows[at]
                 if streak >= needed and type(row) is tuple:
-                    done = self._insert_run(list(takewhile(lambda each: type(each) is tuple, rows[at:])))
+                    complete = list(takewhile(lambda each: type(each) is tuple, rows[at:])) if bulk.has_gaps else rows[at:]
+                    done = self._insert_run(complete)
                     at, context.row = at + done, context.row + done
-                    streak, needed = (streak, _NEW_ROWS_MIN) if done else (0, 2 * needed)
+                    streak, needed = (streak, least) if done else (0, 2 * needed + 1)
                     continue
                 if type(row) is list:
                     bulk.fill(run, row, leftovers[at])
@@ -820,7 +822,8 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
             rows = inserter.hashed(rows, hashes)
         if isinstance(first, FileRows) and inserter.inserts_runs:
             inserter.ready = first.ready
-        if isinstance(first, BulkRows) and inserter.inserts_runs:
+        # `insert_all` computes the gaps and numbers of a plain INSERT's rows a batch ahead.
+        if isinstance(first, BulkRows) and inserter.inserts_runs and not (plan.is_plain and (first.has_gaps or plan.auto >= 0)):
             inserter.insert_mostly_new(first)
         else:
             inserter.insert_all(rows)
