@@ -186,6 +186,9 @@ def test_runs_of_rows_are_as_single_writes(session: Session, key: str) -> None:
             f"CREATE TABLE {table} ({key}, a INT UNIQUE, d DOUBLE, p INT, CONSTRAINT {table}_p FOREIGN KEY (p) REFERENCES p (id))"
         )
     for turn in range(25):
+        for table in ("t", "u") if turn == 15 else ():
+            run(f"ALTER TABLE {table} ADD (w INT NOT NULL, x TEXT NOT NULL, y BLOB NOT NULL, z DOUBLE NOT NULL, n INT)")
+            run(f"ALTER TABLE {table} DROP w, DROP x, DROP y, DROP z, DROP n, ALGORITHM=INSTANT")
         lines = [[n, n, dice.choice(("1.5", "2", "NULL")), dice.randint(1, 9)] for n in range(turn * 200, turn * 200 + 150)]
         for _ in range(dice.randint(0, 2)):
             column = dice.randrange(4)

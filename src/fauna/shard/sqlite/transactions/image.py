@@ -244,13 +244,15 @@ class Image:
         layout = layout_of(sql, shape.columns, shape.types, shape.rowid)
         if layout is None or self.depth:
             return []
+        if layout.fillers:
+            rows, start = [(*layout.fillers, *row) for row in rows[start:]], 0
         guard, self.capture = self.handle.guard, capture
         guard.start(None, inline=False)
         connection.preupdate_hook(None)
         try:
             if layout.places[shape.rowid] < 0:  # as in `renumber`
                 rowid = max(connection.execute(f'SELECT max(rowid) FROM "{table.name}"').get or 0, table.freed_rowid) + 1
-            changes: list[Change] = changes_of_rows(table, rows, start, *layout, rowid)
+            changes: list[Change] = changes_of_rows(table, rows, start, layout.places, layout.types, rowid)
             del changes[insert_changes(changes, self._view.rows) :]
         except BaseException:
             self.drop()  # it is unknown which rows it has
