@@ -34,7 +34,7 @@ def differences(source: Path, copy: Path) -> tuple[list[str], int]:
         identify(shard, str(database), number)
         replay = Replay(shard)
         for block in reader.blocks(1, 1 << 60):
-            replay.apply(block.header, partial(reader.changes, block))
+            replay.apply([(block.header, partial(reader.changes, block))])
             blocks += 1
         shard.close()
         remade = apsw.Connection(str(directory.shard_file(number)))

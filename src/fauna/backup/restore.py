@@ -9,9 +9,10 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import chain, islice, takewhile
 from pathlib import Path
 from typing import Any, Final
 
@@ -37,18 +38,17 @@ from fauna.execute.engine import configure, open_directory, open_shard
 from fauna.settings import Settings
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.identity import identify
-from fauna.shard.reading_blocks import DoesNotFit
+from fauna.shard.reading_blocks import Changes, DoesNotFit
 from fauna.shard.sqlite import copying
 from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.shard.sqlite.chain.replay import Replay
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.shard.sqlite_files import connect
-from fauna.sqltypes import Ticket
-from fauna.ticket import done_ticket
 
 MARK: Final = "RESTORING"
 """The marker file in a directory that a restore created and may remove."""
-_SYNC_EVERY: Final = 512
+_BATCH_BLOCKS: Final = 512  # in one transaction, which ends early after _BATCH_CHANGES
+_BATCH_CHANGES: Final = 50_000
 _CLOCK_SLACK_US: Final = 3_600_000_000
 _OLD_BLOCKS: Final = "old-blocks.db"
 
@@ -316,22 +316,24 @@ class _RestoreRun:
 
     def _apply_until(self, replay: Replay, shard: SqliteShard, element: Element, time_us: int, newest: int) -> None:
         begins = shard.height
-        ticket: Ticket = done_ticket()
-        for encoded, changes in self._blocks(element, begins + 1):
-            header = decode_header(encoded)
-            if self._ends_before(header.time_us, time_us):
-                break
-            ticket = replay.apply(encoded, changes)
-            self._changes += header.changes
-            if header.height % _SYNC_EVERY == 0:
-                ticket.wait()  # bounds the amount of unsynced data
-                self._watcher(Step(f"applying blocks to shard {shard.number}", header.height - begins, newest - begins, "blocks"))
-        ticket.wait()
-        self._watcher(Step(f"applying blocks to shard {shard.number}", shard.height - begins, newest - begins, "blocks"))
+
+        def batch(first: tuple[bytes, Changes]) -> Iterator[tuple[bytes, Changes]]:
+            until = self._changes + _BATCH_CHANGES
+            for block in chain((first,), islice(due, _BATCH_BLOCKS - 1)):
+                self._changes += decode_header(block[0]).changes
+                yield block
+                if self._changes >= until:
+                    return
+
+        blocks = self._blocks(element, begins + 1)
+        due = takewhile(lambda block: not self._ends_before(decode_header(block[0]).time_us, time_us), blocks)
+        for first in due:
+            replay.apply(batch(first)).wait()
+            self._watcher(Step(f"applying blocks to shard {shard.number}", shard.height - begins, newest - begins, "blocks"))
 
     # -- locating blocks
 
-    def _blocks(self, element: Element, first: int) -> Iterator[tuple[bytes, Callable[[], Iterable[bytes]]]]:
+    def _blocks(self, element: Element, first: int) -> Iterator[tuple[bytes, Changes]]:
         """Yield encoded headers with their changes, from height `first` to the end of the file."""
         if element.kind == BLOCKS:
             with opened(self._source, element, self._manifest.database, self._key) as stored:

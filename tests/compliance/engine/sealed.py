@@ -120,7 +120,7 @@ class Database:
     def take_from(self, other: Database) -> None:
         replay = Replay(self.shard)
         for block in other.blocks():
-            replay.apply(block.header, lambda block=block: other.reader.changes(block))  # type: ignore[misc]
+            replay.apply([(block.header, lambda block=block: other.reader.changes(block))])  # type: ignore[misc]
 
     def past(self, time_us: int) -> Rows:
         """Return the rows at a time according to the row versions, keyed by the first column."""

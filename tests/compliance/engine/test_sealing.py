@@ -233,7 +233,7 @@ def test_a_block_that_does_not_fit_is_refused_and_changes_nothing(tmp_path: Path
 
     def apply(block: Block, changes: list[bytes] | None = None, header: bytes = b"") -> None:
         found = changes if changes is not None else list(source.reader.changes(block))
-        replay.apply(header or block.header, lambda: found).wait()
+        replay.apply([(header or block.header, lambda: found)]).wait()
 
     with pytest.raises(DoesNotFit, match="block 2, .*expected block 1"):
         apply(blocks[1])
@@ -286,7 +286,7 @@ def test_a_large_block_is_taken_over_with_each_change_once(tmp_path: Path) -> No
     replay = Replay(copy.shard)
     for block in source.blocks():
         changes = list(source.reader.changes(block))
-        replay.apply(block.header, lambda changes=changes: changes).wait()  # type: ignore[misc]
+        replay.apply([(block.header, lambda changes=changes: changes)]).wait()  # type: ignore[misc]
     assert copy.replayed() == source.stored()
 
 

@@ -55,15 +55,16 @@ class Replay:
         self._shard = shard
         self._tables: dict[str, _Table | None] = {}
 
-    def apply(self, header: bytes, changes: Changes) -> Ticket:
-        """Apply and store the next block. It is visible and durable on return.
+    def apply(self, blocks: Iterable[tuple[bytes, Changes]]) -> Ticket:
+        """Apply and store the next blocks in one transaction. They are visible and durable on return.
 
-        `header` is encoded. `changes` is called two or three times, and returns the encoded changes in order each time.
+        Each is an encoded header, and a function that returns the encoded changes in order each of two or three times.
         DoesNotFit means that nothing was done.
         """
         applying = self.begin()
         try:
-            applying.add(header, changes)
+            for header, changes in blocks:
+                applying.add(header, changes)
         except BaseException:
             applying.rollback()
             raise
