@@ -35,7 +35,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
-from fauna.shard.sqlite.transactions import changes, snapshots, transaction
+from fauna.shard.sqlite.transactions import changes, holder, snapshots, transaction
 from fauna.sqltypes import MustMove, MustWait, Ticket
 from tests.harness import Server, mariadb
 from tests.unit.session.running import run_on
@@ -95,7 +95,8 @@ def spilling() -> Iterator[None]:
     """Lower the engine's limits, so that small transactions spill to files and lock whole tables."""
     limits = {
         changes: {"ROWS_IN_MEMORY": 3, "_CHUNK_ROWS": 2},
-        transaction: {"ROWS_IN_MEMORY": 3, "LOCKS_MAX": 3, "_LISTED_ROWS_MAX": 2},
+        transaction: {"ROWS_IN_MEMORY": 3},
+        holder: {"LOCKS_MAX": 3, "_LISTED_ROWS_MAX": 2},
         snapshots: {"_ROWS_MAX": 2},
     }
     with ExitStack() as stack:

@@ -11,7 +11,7 @@ One timeline, at REPEATABLE READ. The table has no row for room 7.
     B: its statement runs again             and reads row 11 from the image
                                             within 0.2 s, the block and the row are applied to the shard's file
 
-Every write and every locking read takes four steps, under the one latch of the images (`statements.py`):
+Every write and every locking read takes four steps, under the one latch of the images:
 
     1  lock its searches, after the transactions whose uncommitted rows match them have ended
     2  run the SQL in the current image, and capture the changed rows
@@ -20,8 +20,8 @@ Every write and every locking read takes four steps, under the one latch of the 
 
     engine.py, commits.py      the state that all shards share; commits, and when they become visible
     commit_log.py              the log, which makes a commit durable on all shards at once
-    transaction.py             a transaction: its changes (changes.py), its locks, its snapshot and its savepoints
-    statements.py              the four steps
+    transaction.py             a transaction: its changes (changes.py), its locks (holder.py), its snapshot and its savepoints
+    statements.py              its statements on a shard: searching.py has step 1; writes.py and locking_reads.py the others
     locks.py, waits.py         who holds which rows and searches of a table; waiting, timeouts and deadlocks
     image.py                   the current image, and the capture of its changes; plain_inserts.py: those that need none
     reads.py, views.py         where a query runs: the image, the file, or a private view of the file as of a snapshot

@@ -12,12 +12,12 @@ from collections import deque
 from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from functools import partial
 from operator import contains
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, Protocol
 
 from fauna.chain.encoding import text
 from fauna.native.library import changes_with
 from fauna.shard.searches import Params, Search, SideQuery
-from fauna.shard.sqlite.parts import ShardParts, TransactionParts
+from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.shapes import UNKNOWN_KEY, KeyOf, Shape, comparable, values_at
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.sqltypes import Row
@@ -28,6 +28,17 @@ _ALL_COLUMNS: Final = values_at(())
 
 Picker = Callable[[Row], Any]
 """A function that picks some of a row's values."""
+
+
+class Owner(Protocol):
+    """A transaction, as far as its locks concern others; see `holder.LockHolder`."""
+
+    is_alone: bool
+    has_passed: bool
+    waiters: list[Any]
+
+    @property
+    def is_committing(self) -> bool: ...
 
 
 class Range:
@@ -90,7 +101,7 @@ class Footprint:
 
     __slots__ = ("_indexes", "changes", "entries", "frees", "is_whole", "owner", "rows", "searches", "shares", "table", "wanted")
 
-    def __init__(self, table: Table, owner: TransactionParts) -> None:
+    def __init__(self, table: Table, owner: Owner) -> None:
         self.table = table
         self.owner: Any = owner
         self.changes: list[Change] = []
@@ -196,7 +207,7 @@ class Table:
         self.encoded_name = text(name)
         self.is_logged = not shard.settings.is_temporary(name)
         self.is_sealed = shard.settings.chain and shard.settings.is_sealed(name)
-        self.users: dict[TransactionParts, Footprint] = {}
+        self.users: dict[Owner, Footprint] = {}
         self.recent: deque[tuple[int, Footprint | frozenset[str]]] = deque()
         self.changed = self.last_commit = self.redefined_at = self.freed_rowid = 0
         self.wanted_by: Any = None
@@ -259,7 +270,7 @@ class Table:
 
     # -- conflicts
 
-    def others(self, owner: TransactionParts, among: Collection[Footprint] | None = None) -> Collection[Footprint]:
+    def others(self, owner: Owner, among: Collection[Footprint] | None = None) -> Collection[Footprint]:
         """Return the footprints, of all or `among` these, that `owner` must respect. They may include its own.
 
         A single statement passes commits that only wait for the disk, because its own reply comes after theirs."""
@@ -270,7 +281,7 @@ class Table:
         owner.has_passed |= len(respected) < len(among)
         return respected
 
-    def blocks_search(self, owner: TransactionParts, wanted: Range, entry: Picker | None, *, shared: bool) -> Blocked | None:
+    def blocks_search(self, owner: Owner, wanted: Range, entry: Picker | None, *, shared: bool) -> Blocked | None:
         for other in self.others(owner):
             if other.owner is owner:
                 continue
@@ -282,7 +293,7 @@ class Table:
                         return Blocked(self, (other.owner,), change[1], shared)
         return None
 
-    def blocks_entry(self, owner: TransactionParts, key: Hashable, entry: Picker) -> Blocked | None:
+    def blocks_entry(self, owner: Owner, key: Hashable, entry: Picker) -> Blocked | None:
         for other in self.others(owner):
             if other.owner is not owner and other.holds(key, shared=True):
                 if other.is_whole or any(change[1] == key and alters(change, entry) for change in other.changes):
@@ -325,7 +336,7 @@ class Table:
                 return found
         return []
 
-    def unseen(self, reader: TransactionParts | None, position: int) -> Iterator[Footprint | frozenset[str]]:
+    def unseen(self, reader: Owner | None, position: int) -> Iterator[Footprint | frozenset[str]]:
         """Yield the changes of others that are in the image, but not in the state at this position."""
         for user, footprint in self.users.items():
             if user is not reader and (footprint.changes or footprint.is_whole):
