@@ -6,6 +6,7 @@ import sys
 import time
 from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from functools import partial
+from itertools import islice
 from operator import contains, countOf, itemgetter
 from typing import Any, Final, NoReturn
 
