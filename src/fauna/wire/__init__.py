@@ -22,7 +22,7 @@ use no sockets.
 
 A short COM_QUERY runs in one call chain, without a task:
 
-    Connection.data_received -> TextStatements.com_query -> session.execute(text, inline=True) -> Result
+    Connection.data_received -> TextStatements.com_query -> session.answer -> the reply as bytes, or a Result
       -> Execution.tell -> RowSender.send -> ResultFormat (cached definitions and encoders) -> SocketWriter.write
 
 Invariants
