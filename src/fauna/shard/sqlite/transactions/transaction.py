@@ -180,7 +180,8 @@ class Transaction(LockHolder):
         if self.state is not OPEN:
             raise has_ended()
         is_first = not self.footprints and self.snapshot is None and not self._marks
-        self._savepoints[name] = _BEFORE_ALL if is_first else len(self.changes)
+        keeps_reads = self.terms.isolation is SERIALIZABLE  # its later writes may rest on them
+        self._savepoints[name] = _BEFORE_ALL if is_first and not keeps_reads else len(self.changes)
 
     def rollback_to(self, name: str) -> None:
         if self.state is not OPEN:
