@@ -13,6 +13,7 @@ BINLOG_OPTIONS: Final = ("--log-bin=binlog", "--sync-binlog=1", "--binlog-format
 SYSBENCH: Final = ("point_select", "read_only", "read_write", "write_only")
 POINT: Final = "point SELECT in the program"
 INSERT: Final = "INSERT in the program"
+FRAME: Final = "db.insert of a pandas frame"
 TWO_SHARDS: Final = "a transaction on two shards"
 CHAIN: Final = "write_only with the chain"
 LOAD: Final = "load"
@@ -25,7 +26,7 @@ ADD_INDEX: Final = "ADD INDEX on text"
 # The rows of the table, with the target for the ratio of FaunaDB's speed or CPU time to the baseline's.
 TARGETS: Final = {
     **dict(zip(SYSBENCH, ("speed ≥ 1.3", "speed ≥ 1", "speed ≥ 0.8", "speed ≥ 0.7"), strict=True)),
-    POINT: "speed ≥ 0.6", INSERT: "speed ≥ 0.7", TWO_SHARDS: "time ≤ 2.5", CHAIN: "speed ≥ 0.9",
+    POINT: "speed ≥ 0.6", INSERT: "speed ≥ 0.7", FRAME: "time ≤ 1", TWO_SHARDS: "time ≤ 2.5", CHAIN: "speed ≥ 0.9",
     LOAD: "time ≤ 2", LOAD_DATA: "time ≤ 2", RESTORE: "time ≤ 2", SCAN: "time ≤ 1.5", ORDERED: "time ≤ 1.2",
     ADD_INDEX: "time ≤ 2",
 }  # fmt: skip

@@ -38,6 +38,8 @@ Measured {days} on {machine}.
   uniformly distributed keys (`--rand-type=uniform`).
 - **Embedded** workloads use one connection in the benchmark's own process. Raw SQLite is apsw with a write-ahead log and
   `synchronous=FULL`.
+- **The pandas frame** has six columns of different types. The time includes closing the database. FaunaDB's table has a primary
+  key; the one that `to_sql` creates through Python's `sqlite3` has none.
 - **Bulk workloads** use a table of five columns, one of them a string of 20 to 40 letters. Both servers get the same files and
   MariaDB's clients: `LOAD DATA LOCAL`, `mariadb-dump`, and `mariadb --quick` for the full scan. Each multi-row INSERT has 5,000
   rows.

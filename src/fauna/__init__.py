@@ -48,6 +48,7 @@ __all__ = [
     "connect",
     "database",
     "paramstyle",
+    "retry",
     "threadsafety",
     "verify_consistency",
     "verify_proof",
@@ -78,6 +79,7 @@ if TYPE_CHECKING:
         paramstyle,
         threadsafety,
     )
+    from fauna.client.retries import retry
     from fauna.client.stream_cursor import StreamCursor
     from fauna.link.exceptions import (
         DatabaseError,
@@ -97,6 +99,7 @@ _EXCEPTIONS: Final = "fauna.link.exceptions"
 _DBAPI: Final = "fauna.client.dbapi"
 _ELSEWHERE: Final = {
     "StreamCursor": "fauna.client.stream_cursor",
+    "retry": "fauna.client.retries",
     "ProofError": "fauna.chain.document",
     "VerifiedProof": "fauna.chain.proof",
     "verify_consistency": "fauna.chain.consistency",

@@ -29,8 +29,10 @@ from weakref import WeakSet
 from fauna import database
 from fauna.client.lease import Lease, PooledLink, take_idle
 from fauna.client.memory import NAME, new_name
+from fauna.client.queries import Query
+from fauna.client.retries import retry
 from fauna.client.worker_thread import WorkerThread
-from fauna.link.exceptions import Error, InterfaceError, OperationalError
+from fauna.link.exceptions import InterfaceError, OperationalError
 from fauna.link.row import Row, Rows
 
 __all__ = ["AsOf", "Database", "Pool", "Stream", "Transaction", "connect", "pool"]
@@ -104,10 +106,27 @@ class Stream:
             raise StopAsyncIteration
         return self._fetched.pop()
 
-    def _fetch(self) -> list[Row]:
+    def _begun(self) -> database.Stream:
         if self._stream is None:
             self._stream = self._begin()
-        return list(islice(self._stream, STREAMED_ROWS))
+        return self._stream
+
+    def _fetch(self) -> list[Row]:
+        return list(islice(self._begun(), STREAMED_ROWS))
+
+    def _rest(self) -> Rows:
+        stream = self._begun()
+        stream._ahead.extendleft(self._fetched)
+        self._fetched = []
+        return stream._rest()
+
+    async def df(self) -> Any:
+        """Read the remaining rows into a pandas DataFrame."""
+        return await self._worker.run(lambda: self._rest().df())
+
+    async def arrow(self) -> Any:
+        """Read the remaining rows into a pyarrow Table."""
+        return await self._worker.run(lambda: self._rest().arrow())
 
     async def close(self) -> None:
         """Close the stream. The rest of a procedure still runs, and any error from it is raised."""
@@ -134,19 +153,23 @@ class _Queries:
         """Return the context in which the current task may run a statement."""
         return nullcontext()
 
-    async def query(self, sql: str, params: Any = None) -> Rows:
+    async def query(self, sql: Query, params: Any = None) -> Rows:
         async with self._turn():
             return await self._worker.run(self._blocking.query, sql, params)
 
-    async def execute(self, sql: str, params: Any = None) -> int:
+    async def execute(self, sql: Query, params: Any = None) -> int:
         async with self._turn():
             return await self._worker.run(self._blocking.execute, sql, params)
 
-    async def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
+    async def execute_many(self, sql: Query, rows: Iterable[Any]) -> int:
         async with self._turn():
             return await self._worker.run(self._blocking.execute_many, sql, self._worker.until_cancelled(rows))
 
-    def stream(self, sql: str, params: Any = None) -> Stream:
+    async def insert(self, table: str, frame: Any) -> int:
+        async with self._turn():
+            return await self._worker.run(self._blocking._insert, table, frame, self._worker.until_cancelled)
+
+    def stream(self, sql: Query, params: Any = None) -> Stream:
         return Stream(self._worker, lambda: self._blocking.stream(sql, params))
 
 
@@ -197,7 +220,7 @@ class AsOf:
         self._blocking = blocking
         self._worker = worker
 
-    async def query(self, sql: str, params: Any = None) -> Rows:
+    async def query(self, sql: Query, params: Any = None) -> Rows:
         return await self._worker.run(self._blocking.query, sql, params)
 
 
@@ -223,15 +246,13 @@ class Database(_Queries):
         self, work: Callable[[Transaction], Awaitable[Returned]], *, attempts: int = 5, isolation: str | None = None
     ) -> Returned:
         """Run `await work(tx)` in a transaction, retrying from the start after a retryable error."""
-        for attempt in range(1, attempts + 1):
-            try:
-                async with self.transaction(isolation) as tx:
-                    return await work(tx)
-            except Error as problem:
-                if not problem.retryable or attempt == attempts:
-                    raise
-            await asyncio.sleep(database.pause_s(attempt))
-        raise InterfaceError(0, "attempts must be at least 1")
+
+        @retry(attempts=attempts)
+        async def attempt() -> Returned:
+            async with self.transaction(isolation) as tx:
+                return await work(tx)
+
+        return await attempt()
 
     async def history(self, table: str, *key: Any) -> Rows:
         return await self._worker.run(self._blocking.history, table, *key)
@@ -332,7 +353,7 @@ class Pool:
     async def _open(self, worker: WorkerThread) -> PooledLink:
         if self._in_memory and self._anchor is None:
             self._anchor = await connect(self._uri, **self._options)
-        return await worker.run(lambda: PooledLink(database.connect(self._uri, **self._options)._link))
+        return await worker.run(database.open_pooled, self._uri, self._options)
 
     async def _give_back(self, pooled: PooledLink, lease: Lease, worker: WorkerThread) -> None:
         if not worker.is_running:  # the caller has closed the connection

@@ -3,7 +3,7 @@
     db = database.connect(uri="mysql://root:secret@127.0.0.1:3306/shop")   # a server, or
     db = database.connect(path="./shop-data", database="shop")             # embedded: in this process, no server
 
-    for row in db.query("SELECT * FROM orders WHERE user_id = %s", (7,)):
+    for row in db.query(t"SELECT * FROM orders WHERE user_id = {user}"):   # or ("… = %s", (user,))
         print(row["id"], row.total)
 
     with db.transaction(isolation="SERIALIZABLE") as tx:                   # COMMIT at the end, ROLLBACK on an exception
@@ -16,23 +16,28 @@ Outside a transaction each statement commits by itself.  A `Database` is one con
 
 from __future__ import annotations
 
-import random
 import re
-import time
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
-from datetime import UTC, date, datetime, timedelta
+from contextlib import AbstractContextManager, contextmanager
+from datetime import date, datetime
 from decimal import Decimal
+from itertools import islice
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Final
 
 from fauna.client.changes import ChangeEvent, ChangeStream
 from fauna.client.executemany import run_many
+from fauna.client.lease import PooledLink
 from fauna.client.memory import NAME, new_name
+from fauna.client.plain_values import unix_time
 from fauna.client.pool import Pool
+from fauna.client.queries import Query, plain_query
+from fauna.client.retries import retry
+from fauna.client.session_setup import SessionSetup
 from fauna.client.transaction_guard import TransactionGuard
-from fauna.link.address import address_of, flag, refuse
+from fauna.link.address import address_of, flag, options_of, refuse
 from fauna.link.exceptions import (
     DatabaseError,
     DataError,
@@ -45,9 +50,9 @@ from fauna.link.exceptions import (
     ProgrammingError,
     not_supported,
 )
-from fauna.link.interface import Answer, Link, Runner, rows_of
+from fauna.link.interface import Answer, Link, Runner, Shape, rows_of
 from fauna.link.invalidation import first_keyword
-from fauna.link.row import Row, Rows, row_class, unique_names
+from fauna.link.row import Row, Rows, unique_names, unrounded
 from fauna.settings import KEYS, Settings, with_key
 
 __all__ = [
@@ -60,8 +65,7 @@ __all__ = [
 
 ISOLATIONS: Final = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
 MAIN: Final = "main"  # the default database when a framework names only the directory
-RETRY_PAUSE_S: Final = 0.01  # doubled at each attempt, with jitter so that competing clients do not collide again
-RETRY_PAUSE_MAX_S: Final = 1.0
+ARROW_BATCH_ROWS: Final = 16_384
 
 
 def connect(
@@ -82,7 +86,8 @@ def connect(
 
     `options` for a server: tls, tls_ca, tls_cert, tls_key, connect_timeout, read_timeout, local_infile, found_rows,
     multi_statements (see `fauna.link.address.Address`). For an embedded database: local_infile, found_rows, multi_statements
-    and, if the directory is encrypted, encrypt_key_file, encrypt_key_command or encrypt_key.
+    and, if the directory is encrypted, encrypt_key_file, encrypt_key_command or encrypt_key. For both: any session variable,
+    such as time_zone="+00:00", and init_command, which is SQL that every new session runs.
     """
     given = {"host": host, "port": port, "user": user, "password": password}
     return Database(open_link(uri, path, given, database, settings, options))
@@ -93,11 +98,16 @@ def pool(uri: str | None = None, *, size: int = 10, wait_s: float = 30.0, **opti
 
     With path=":memory:" all connections share one database until the pool is closed.
     """
-    if str(options.get("path")) != NAME:
-        return Pool(lambda: connect(uri, **options)._link, Database, size, wait_s)
-    options["path"] = new_name()
-    anchor = connect(uri, **options)
-    return Pool(lambda: connect(uri, **options)._link, Database, size, wait_s, anchor.close)
+    anchor = None
+    if str(options.get("path")) == NAME:
+        options["path"] = new_name()
+        anchor = connect(uri, **options)
+    return Pool(lambda: open_pooled(uri, options), Database, size, wait_s, anchor.close if anchor else None)
+
+
+def open_pooled(uri: str | None, options: dict[str, Any]) -> PooledLink:
+    """Open a connection for a pool, with these arguments of `connect`."""
+    return PooledLink(connect(uri, **options)._link, SessionSetup.of(uri, options))
 
 
 def open_link(
@@ -108,17 +118,25 @@ def open_link(
     settings: Settings | None,
     options: dict[str, Any],
 ) -> Link:
-    """Open the link that these `connect` arguments specify."""
+    """Open the link that these `connect` arguments specify, and set up its session."""
+    if path is not None and (wrong := [name for name, value in {"uri": uri, **given}.items() if value is not None]):
+        raise InterfaceError(0, f"path= (an embedded database) and {wrong[0]}= (a server) cannot be used together")
+    setup = SessionSetup.of(uri, options)
     if path is not None:
-        wrong = [name for name, value in {"uri": uri, **given}.items() if value is not None]
-        if wrong:
-            raise InterfaceError(0, f"path= (an embedded database) and {wrong[0]}= (a server) cannot be used together")
-        return _open_embedded(path, database, settings, dict(options))
-    if settings is not None:
+        link = _open_embedded(path, database, settings, setup.others(options))
+    elif settings is not None:
         raise InterfaceError(0, "settings= applies only to an embedded database (path=), not to a server")
-    from fauna.link.server_link import ServerLink
+    else:
+        from fauna.link.server_link import ServerLink
 
-    return ServerLink(address_of(uri, {**given, "database": database, **options}))
+        named = {name: value for name, value in {**given, "database": database, **options}.items() if value is not None}
+        link = ServerLink(address_of(None, setup.others((options_of(uri) if uri is not None else {}) | named)))
+    try:
+        setup.apply(link)
+    except BaseException:
+        link.close()
+        raise
+    return link
 
 
 def _open_embedded(path: str | Path, database: str | None, settings: Settings | None, options: dict[str, Any]) -> Link:
@@ -151,19 +169,56 @@ class Stream:
         self._answer = answer
         self._row = answer.shape.row if answer.shape else Row
         self._rows = iter(answer.rows)
+        self._ahead: deque[Row] = deque()  # read for a display or a schema, and not yet returned
+        self._types = answer.shape.types if answer.shape else ()
         self.columns = answer.shape.names if answer.shape else ()
 
     def __iter__(self) -> Iterator[Row]:
         return self
 
     def __next__(self) -> Row:
+        if self._ahead:
+            return self._ahead.popleft()
         for row in self._rows:
             return self._row(row)
         self._answer.raise_pending_error()
         raise StopIteration
 
+    def _peek(self, count: int) -> list[Row]:
+        """Return the next rows without consuming them."""
+        self._ahead.extend(map(self._row, islice(self._rows, max(0, count - len(self._ahead)))))
+        return list(islice(self._ahead, count))
+
+    def _rest(self) -> Rows:
+        rows = Rows(self)
+        rows.columns, rows._types = self.columns, self._types
+        return rows
+
+    def df(self) -> Any:
+        """Read the remaining rows into a pandas DataFrame."""
+        return self._rest().df()
+
+    def arrow(self) -> Any:
+        """Read the remaining rows into a pyarrow Table."""
+        return self._rest().arrow()
+
+    def __arrow_c_stream__(self, requested_schema: object = None) -> object:
+        """Export the remaining rows as Arrow batches, which are read on demand."""
+        from fauna.link.frames import arrow_reader
+
+        batches = (unrounded(rows, self._types) for rows in iter(lambda: list(islice(self, ARROW_BATCH_ROWS)), []))
+        reader = arrow_reader(unique_names(self.columns), self._types, self._peek(ARROW_BATCH_ROWS), batches)
+        return reader.__arrow_c_stream__(requested_schema)
+
+    def _repr_html_(self) -> str | None:
+        from fauna.link.display import ROWS_SHOWN, html_table
+
+        rows = self._peek(ROWS_SHOWN + 1)
+        return html_table(self.columns, rows, None if len(rows) > ROWS_SHOWN else len(rows)) if self.columns else None
+
     def close(self) -> None:
         """Close the stream. The rest of a procedure still runs, and any error from it is raised."""
+        self._ahead.clear()
         self._answer.close()
         self._answer.raise_pending_error()
 
@@ -182,27 +237,49 @@ class _Queries:
 
     _runner: Runner
 
-    def query(self, sql: str, params: Any = None) -> Rows:
+    def _atomic(self) -> AbstractContextManager[object]:
+        """Return a context whose statements take effect together or not at all."""
+        raise NotImplementedError
+
+    def query(self, sql: Query, params: Any = None) -> Rows:
         """Run one statement and return all its rows; if it has several results (CALL), those of the first.
 
-        `params` are bound to `%s` (a sequence) or `%(name)s` (a mapping); a list among them fills `IN %s`.
+        `sql` is a template, or a string with `params` for its `%s` (a sequence) or `%(name)s` (a mapping); a list among the
+        values fills `IN %s`.
         """
+        sql, params = plain_query(self._runner, sql, params)
         return rows_of(self._runner.run(sql, params))
 
-    def execute(self, sql: str, params: Any = None) -> int:
+    def execute(self, sql: Query, params: Any = None) -> int:
         """Run one statement and return the number of affected rows; for a CALL, those of the whole procedure."""
+        sql, params = plain_query(self._runner, sql, params)
         return self._runner.run(sql, params).raise_pending_error().affected_rows
 
-    def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
+    def execute_many(self, sql: Query, rows: Iterable[Any]) -> int:
         """Run a statement for each row of parameters, all or nothing, and return the total number of affected rows.
 
         INSERT … VALUES (…) is sent as multi-row statements.
         """
-        return run_many(self._runner, sql, rows).affected_rows
+        with self._atomic():
+            return run_many(self._runner, sql, rows).affected_rows
 
-    def stream(self, sql: str, params: Any = None) -> Stream:
+    def insert(self, table: str, frame: Any) -> int:
+        """Insert the rows of a pandas, Polars or Arrow table, all or nothing, and return their number.
+
+        `table` is `name` or `database.name`. The frame's columns are matched to its columns by name.
+        """
+        return self._insert(table, frame, iter)
+
+    def _insert(self, table: str, frame: Any, interruptible: Callable[[Iterable[Any]], Iterable[Any]]) -> int:
+        from fauna.client.frame_insert import insert_frame, read_frame
+
+        names, batches = read_frame(frame)
+        with self._atomic():
+            return insert_frame(self._runner, table, names, interruptible(batches))
+
+    def stream(self, sql: Query, params: Any = None) -> Stream:
         """Run one statement and return its rows one at a time, in bounded memory."""
-        return Stream(self._runner.run(sql, params, stream=True))
+        return Stream(self._runner.run(*plain_query(self._runner, sql, params), stream=True))
 
 
 class Transaction(_Queries):
@@ -216,9 +293,8 @@ class Transaction(_Queries):
         self._runner = self._guard = guard or TransactionGuard(link)
         self._savepoints = 0
 
-    def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
-        with self._savepoint("fauna_many"):
-            return super().execute_many(sql, rows)
+    def _atomic(self) -> AbstractContextManager[object]:
+        return self._savepoint("fauna_many")
 
     @contextmanager
     def savepoint(self) -> Iterator[Transaction]:
@@ -250,23 +326,24 @@ class AsOf:
         self._link = link
         self._form, self._value = _moment(moment)
 
-    def query(self, sql: str, params: Any = None) -> Rows:
+    def query(self, sql: Query, params: Any = None) -> Rows:
         """Run a SELECT like `Database.query`, as of this view's time."""
-        return rows_of(self._link.run(*self._arranged(_select(sql), params)))
+        return rows_of(self._link.run(*self._arranged(sql, params)))
 
-    def stream(self, sql: str, params: Any = None) -> Stream:
+    def stream(self, sql: Query, params: Any = None) -> Stream:
         """Run a SELECT like `Database.stream`, as of this view's time."""
-        return Stream(self._link.run(*self._arranged(_select(sql), params), stream=True))
+        return Stream(self._link.run(*self._arranged(sql, params), stream=True))
 
-    def _arranged(self, sql: str, params: Any) -> tuple[str, Any]:
+    def _arranged(self, query: Query, params: Any) -> tuple[str, Any]:
         """Add the time to a statement. If it has parameters, the time becomes one too, so the text is the same for all times."""
+        sql, params = plain_query(self._link, query, params)
+        _must_be_select(sql)
         if params is None:
             value = self._value
             return self._text(f"'{value}'" if isinstance(value, str) else f"{value:.6f}", sql), None
         if isinstance(params, Mapping):
             return self._text(f"%({_MOMENT})s", sql), {**params, _MOMENT: self._value}
-        values = params if isinstance(params, (tuple, list)) else (params,)
-        return self._text("%s", sql), (self._value, *values)
+        return self._text("%s", sql), (self._value, *params)
 
     def _text(self, value: str, sql: str) -> str:
         return f"SET STATEMENT system_versioning_asof = {self._form.format(value)} FOR {sql}"
@@ -275,19 +352,17 @@ class AsOf:
 def _moment(moment: str | datetime | date) -> tuple[str, str | Decimal]:
     """Return the SQL template for a point in time, and its value."""
     if isinstance(moment, datetime) and moment.tzinfo is not None:
-        passed = moment - datetime(1970, 1, 1, tzinfo=UTC)
-        return "FROM_UNIXTIME({})", Decimal(passed // timedelta(microseconds=1)).scaleb(-6)
+        return "FROM_UNIXTIME({})", unix_time(moment)
     text = moment if isinstance(moment, str) else moment.isoformat(" ") if isinstance(moment, datetime) else moment.isoformat()
     if not re.fullmatch(r"[0-9T :.\-]+", text):
         raise ProgrammingError(0, f"invalid time {text!r}: expected 'YYYY-MM-DD hh:mm:ss'")
     return "{}", text.replace("T", " ")
 
 
-def _select(sql: str) -> str:
+def _must_be_select(sql: str) -> None:
     """Refuse anything but a query, because a write would change the present data."""
     if first_keyword(sql) not in ("SELECT", "WITH", "VALUES", "TABLE"):
         raise ProgrammingError(0, "as_of(…) supports only SELECT statements")
-    return sql
 
 
 def _must_be_faunadb(link: Link, what: str) -> None:
@@ -317,12 +392,11 @@ class Database(_Queries):
         self._runner = self._link = link
         self.shards = Shards(link)
 
-    def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
+    def _atomic(self) -> AbstractContextManager[object]:
         guard = self._runner if isinstance(self._runner, TransactionGuard) else None
         if (guard is not None and guard.has_ended()) or self.in_transaction:
-            return Transaction(self._link, guard).execute_many(sql, rows)
-        with self.transaction():  # makes the statements atomic
-            return super().execute_many(sql, rows)
+            return Transaction(self._link, guard)._atomic()
+        return self.transaction()
 
     # ── transactions ───────────────────────────────────────────────────────────────────────────────────────────
 
@@ -364,15 +438,13 @@ class Database(_Queries):
 
         `work` must have no effects outside the database that are unsafe to repeat.
         """
-        for attempt in range(1, attempts + 1):
-            try:
-                with self.transaction(isolation) as tx:
-                    return work(tx)
-            except Error as problem:
-                if not problem.retryable or attempt == attempts:
-                    raise
-            time.sleep(pause_s(attempt))
-        raise InterfaceError(0, "attempts must be at least 1")
+
+        @retry(attempts=attempts)
+        def attempt() -> Returned:
+            with self.transaction(isolation) as tx:
+                return work(tx)
+
+        return attempt()
 
     @property
     def in_transaction(self) -> bool:
@@ -398,10 +470,12 @@ class Database(_Queries):
         suffix `_2`.
         """
         marks = ", ".join(["%s"] * (1 + len(key)))
-        versions = rows_of(self._link.run(f"CALL fauna.history({marks})", (table, *key)))
-        versions.columns = tuple(unique_names(versions.columns))
-        versions[:] = map(row_class(versions.columns), list(versions))
-        return versions
+        answer = self._link.run(*plain_query(self._link, f"CALL fauna.history({marks})", (table, *key)))
+        shape = answer.shape
+        assert shape is not None
+        columns = [column._replace(name=name) for column, name in zip(shape.columns, unique_names(shape.names), strict=True)]
+        answer.shape = Shape.of(columns, shape.types)
+        return rows_of(answer)
 
     def as_of(self, moment: str | datetime | date) -> AsOf:
         """Return a view of the database at a past time: `db.as_of("2026-11-01").query("SELECT …")`.
@@ -462,12 +536,6 @@ class Database(_Queries):
 
     def __exit__(self, kind: type[BaseException] | None, problem: BaseException | None, trace: TracebackType | None) -> None:
         self.close()
-
-
-def pause_s(attempt: int) -> float:
-    """Return the backoff delay before the next attempt of a transaction."""
-    pause: float = min(RETRY_PAUSE_S * 2 ** (attempt - 1), RETRY_PAUSE_MAX_S)
-    return pause * random.uniform(0.5, 1.5)
 
 
 def _isolation(given: str) -> str:

@@ -96,3 +96,34 @@ def test_what_a_second_process_is_told(run: Run, tmp_path: Path) -> None:
 def test_a_server_without_its_host(run: Run) -> None:
     refused = run("manage.py", "migrate", database=["", "", "root", "secret", "shop"])
     assert "ImproperlyConfigured: USER and PASSWORD require HOST; without HOST" in refused.stderr
+
+
+SETTINGS_AND_RETRY = """
+import datetime, numpy, fauna
+from django.db import connection, transaction
+connection.settings_dict["OPTIONS"] |= {
+    "time_zone": "+09:00", "transaction_isolation": "REPEATABLE-READ", "init_command": "SET @a = 1; SET @b = 2",
+}
+other, attempts = connection.copy().cursor(), []
+other.execute("CREATE TABLE stock (id INT PRIMARY KEY, n INT) SELECT 1 id, 0 n")
+
+@fauna.retry
+@transaction.atomic
+def increment():
+    with transaction.atomic(), connection.cursor() as cursor:
+        cursor.execute("SELECT n FROM stock")
+        attempts.append(cursor.fetchone()[0])
+        if len(attempts) == 1:
+            other.execute("UPDATE stock SET n = 5")
+        cursor.execute("UPDATE stock SET n = n + %s", [numpy.int64(1)])
+
+increment()
+other.execute("SELECT n, @@time_zone, @b, CAST(%s AS CHAR) FROM stock", [datetime.datetime.fromisoformat("2024-01-01T03+01")])
+print(attempts, other.fetchone())
+"""
+
+
+def test_session_settings_and_retry(run: Run) -> None:
+    """A datetime goes to the zone in which Django stores its own, whatever the session's is."""
+    told = run("manage.py", "shell", "-c", SETTINGS_AND_RETRY)
+    assert "[0, 5] (6, '+09:00', 2, '2024-01-01 02:00:00')" in told.stdout, told.stderr[-3000:]

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import subprocess
 import sys
 import threading
+from datetime import UTC, datetime
 from decimal import Decimal
 from functools import partial
 from pathlib import Path
@@ -278,3 +280,66 @@ def test_session_per_request(tmp_path: Path) -> None:
     assert found == [0] * 30
     assert engine.pool.checkedout() == 0
     engine.dispose()
+
+
+def with_query(url: str, query: str) -> str:
+    return f"{url}{'&' if '?' in url else '?'}{query}"
+
+
+def test_session_settings_and_values_of_other_libraries(url: str) -> None:
+    numpy = pytest.importorskip("numpy")
+    engine = sa.create_engine(with_query(url, "innodb_snapshot_isolation=off&time_zone=+02:00&init_command=SET @a%3D1"))
+    table = sa.Table("log", sa.MetaData(), sa.Column("n", sa.Integer), sa.Column("at", sa.DateTime(timezone=True)))
+    table.create(engine)
+    with engine.begin() as connection:
+        assert connection.execute(sa.text("SELECT @@innodb_snapshot_isolation, @a")).one() == (0, 1)
+        connection.execute(table.insert(), [{"n": numpy.int64(n), "at": datetime(2024, 1, 1, tzinfo=UTC)} for n in range(2)])
+        found = connection.execute(
+            table.select().where(table.c.at == datetime(2024, 1, 1, tzinfo=UTC), table.c.n == numpy.int8(1))
+        )
+        assert found.all() == [(1, datetime(2024, 1, 1, 2))]
+    engine.dispose()
+
+
+@pytest.mark.parametrize("savepoint", [False, True])
+def test_retry(url: str, savepoint: bool) -> None:
+    engine, attempts = stock(url), []
+    increment = STOCK.update().values(n=STOCK.c.n + 1)
+
+    @fauna.retry(attempts=3)
+    def conflicting(conflicts: int) -> None:
+        with orm.Session(engine) as session, session.begin(), session.begin_nested() if savepoint else contextlib.nullcontext():
+            attempts.append(session.scalar(sa.select(STOCK.c.n)))
+            if len(attempts) <= conflicts:
+                with engine.begin() as other:
+                    other.execute(increment)
+            session.execute(increment if conflicts else STOCK.insert().values(id=1))
+
+    conflicting(2)
+    assert attempts == [0, 1, 2]
+    with pytest.raises(sa.exc.OperationalError):
+        conflicting(99)
+    with pytest.raises(sa.exc.IntegrityError):
+        conflicting(0)
+    assert attempts == [0, 1, 2, 3, 4, 5, 6]
+    engine.dispose()
+
+
+def test_retry_with_an_event_loop(url: str) -> None:
+    engine = sa_asyncio.create_async_engine(url)
+
+    @fauna.retry
+    async def increment() -> None:
+        async with sa_asyncio.AsyncSession(engine) as session, session.begin():
+            await session.execute(STOCK.update().values(n=await session.scalar(sa.select(STOCK.c.n)) + 1))
+
+    async def story() -> None:
+        async with engine.begin() as connection:
+            await connection.run_sync(STOCK.create)
+            await connection.execute(STOCK.insert().values(id=1, n=0))
+        await asyncio.gather(*[increment() for _ in range(5)])
+        async with engine.connect() as connection:
+            assert await connection.scalar(sa.select(STOCK.c.n)) == 5
+        await engine.dispose()
+
+    asyncio.run(story())

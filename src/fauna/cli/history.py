@@ -14,7 +14,8 @@ import sys
 from typing import Any
 
 from fauna.cli.sql import add_connection, connector
-from fauna.client.tables import sql_text, table
+from fauna.client.tables import table
+from fauna.link.display import sql_text
 from fauna.link.row import unique_names
 from fauna.printable import printable_json
 

@@ -6,6 +6,8 @@ statement leaves here as text with `?` placeholders and bound values.
 
 Invariants
   - A parameter is never pasted into statement text: `link.placeholders` turns `%s` and `%(name)s` into `?`, once per text.
+    Only a template's `{value:l}` and the rows of a data frame are written as literals (`literals`).
+  - A link gets only text and Python's own types: `queries` converts templates, NumPy's scalars and datetimes with a time zone.
   - A call returns the same Python values on both links (Decimal, date, datetime, timedelta, bytes …).
   - Errors are the classes of `link.exceptions`, chosen by MySQL's error number; `retryable` says whether to try again.
   - A connection belongs to one thread at a time (PEP 249 threadsafety 1), and a guard refuses a second thread. Embedded

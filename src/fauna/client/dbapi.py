@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from datetime import date, datetime
+from datetime import date, datetime, tzinfo
 from datetime import time as time_of_day
 from pathlib import Path
 from types import TracebackType
@@ -22,6 +22,7 @@ from typing import Any, Final
 
 from fauna.client.executemany import run_many
 from fauna.client.procedures import call
+from fauna.client.queries import Query, plain_query
 from fauna.database import open_link
 from fauna.errors import StartError
 from fauna.link import exceptions
@@ -213,10 +214,17 @@ class Connection:
             self.close()
 
 
+def rounded_rows(answer: Answer) -> Iterable[tuple[Any, ...]]:
+    """Return the rows of a result as a cursor gives them."""
+    rounded = answer.shape and answer.shape.rounded
+    return map(rounded, answer.rows) if rounded else answer.rows
+
+
 class Cursor:
     """A buffered cursor. It reads all rows when the statement is executed, so cursors do not interfere with each other."""
 
     arraysize = 1
+    _zone: tzinfo | None = None  # the zone to which datetimes are converted, if not the session's
 
     def __init__(self, connection: Connection) -> None:
         self.connection: Connection = connection
@@ -232,17 +240,18 @@ class Cursor:
 
     # ── running ────────────────────────────────────────────────────────────────────────────────────────────────
 
-    def execute(self, operation: str, parameters: Any = None) -> Cursor:
+    def execute(self, operation: Query, parameters: Any = None) -> Cursor:
         """Run one statement; returns the cursor, so that `for row in cursor.execute(…)` reads well.
 
         A CALL is run to its end; `nextset` goes through its results, and raises the error it may have ended in.
         """
-        self._begin(self._free_link().run(operation, parameters))
+        link = self._free_link()
+        self._begin(link.run(*plain_query(link, operation, parameters, self._zone)))
         return self
 
-    def executemany(self, operation: str, seq_of_parameters: Iterable[Any]) -> Cursor:
+    def executemany(self, operation: Query, seq_of_parameters: Iterable[Any]) -> Cursor:
         """Run a statement for each row of parameters; INSERT … VALUES is sent as multi-row statements."""
-        self._begin(run_many(self._free_link(), operation, seq_of_parameters))
+        self._begin(run_many(self._free_link(), operation, seq_of_parameters, self._zone))
         return self
 
     def callproc(self, procname: str, parameters: Sequence[Any] = ()) -> Sequence[Any]:
@@ -250,7 +259,7 @@ class Cursor:
 
         Returns a copy of `parameters`, with the new values of those that are OUT or INOUT.
         """
-        called = call(self._free_link(), procname, parameters)
+        called = call(self._free_link(), procname, parameters, self._zone)
         self._begin(called.answer)
         return called.parameters
 
@@ -283,7 +292,7 @@ class Cursor:
         if answer.shape is None:
             self.description, self._rows, self.rowcount = None, None, answer.affected_rows
         else:
-            rows = answer.rows
+            rows = rounded_rows(answer)
             self._rows = rows if isinstance(rows, list) else list(rows)
             self.description, self.rowcount = answer.shape.columns, len(self._rows)
 

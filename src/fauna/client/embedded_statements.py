@@ -13,13 +13,14 @@ from fauna.link.exceptions import error_of, from_sql_error
 from fauna.link.interface import Answer, Column, Guard, Shape
 from fauna.link.placeholders import arrange, statement_of
 from fauna.link.stored_values import TYPE_CODES, Decode, bind_all, decoder
+from fauna.link.value_types import ValueType, value_type
 from fauna.parser.lexer import NO_BACKSLASH_ESCAPES
 from fauna.parser.multi_statements import Script
 from fauna.result import OUT_PARAMETERS, LocalInfile, Result
 from fauna.scheduler.blocking_calls import BlockingCalls
 from fauna.session.fastpath.embedded_select import CachedSelect, cached_select, select_again
 from fauna.session.session import Session
-from fauna.sqltypes import MustWait, ResultColumn, Row
+from fauna.sqltypes import BYTES, MustWait, ResultColumn, Row
 
 SHAPES_MAX: Final = 1024
 SELECTS_MAX: Final = 256
@@ -144,7 +145,7 @@ class EmbeddedStatements:
     def _text_answer(self, result: Result, stream: bool, following: Iterator[Answer] | None) -> Answer:
         if result.columns is None:
             return self._answer(result, stream, following)
-        shape = Shape.of([_description(column) for column in result.columns])
+        shape = _shape(result.columns)
         printers = [text_of(column.sql_type) for column in result.columns]
         rows = _printed(result.rows, printers)
         if stream:
@@ -153,8 +154,7 @@ class EmbeddedStatements:
         return Answer(shape, listed, len(listed), result.insert_id, result.final_warnings(), result.info)
 
     def _decoding(self, columns: tuple[ResultColumn, ...]) -> _Decoding:
-        shape = Shape.of([_description(column) for column in columns])
-        return self._decodings.put(id(columns), _Decoding(columns, shape, decoder(columns)))
+        return self._decodings.put(id(columns), _Decoding(columns, _shape(columns), decoder(columns)))
 
     def _streamed(
         self, result: Result, shape: Shape, rows: Iterator[tuple[Any, ...]], following: Iterator[Answer] | None
@@ -214,6 +214,18 @@ def _reading(rows: Iterator[tuple[Any, ...]], close: Callable[[], None], fail: C
         raise
     finally:
         close()
+
+
+def _shape(columns: tuple[ResultColumn, ...]) -> Shape:
+    return Shape.of(map(_description, columns), map(_value_type, columns))
+
+
+def _value_type(column: ResultColumn) -> ValueType:
+    sql_type = column.sql_type
+    return value_type(
+        TYPE_CODES[sql_type.kind], is_unsigned=sql_type.unsigned, is_binary=sql_type.kind in BYTES,
+        precision=sql_type.length if column.schema else 0, scale=sql_type.scale,
+    )  # fmt: skip
 
 
 def _description(column: ResultColumn) -> Column:

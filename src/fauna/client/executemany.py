@@ -4,9 +4,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from datetime import tzinfo
 from itertools import islice
+from string.templatelib import Template
 from typing import Any, Final
 
+from fauna.client.plain_values import from_arrays
+from fauna.client.queries import Query, must_be_text, with_plain_values
+from fauna.client.session_rules import SessionRules
+from fauna.client.templates import for_many_rows
 from fauna.link.interface import Answer, Runner
 from fauna.link.placeholders import Statement, arrange, statement_of
 
@@ -20,23 +26,24 @@ _SEES_EARLIER_ROWS: Final = re.compile(r"\b(?:SELECT|LAST_INSERT_ID|ROW_COUNT)\b
 _PLACEHOLDER: Final = re.compile(r"%\((?:[^)]*)\)s|%s|\?")
 
 
-def run_many(link: Runner, sql: str, rows: Iterable[Any]) -> Answer:
-    """Run `sql` for each row of parameters. The result has the summed counts and the last insert id."""
+def run_many(link: Runner, query: Query, rows: Iterable[Any], zone: tzinfo | None = None) -> Answer:
+    """Run a statement for each row of parameters. The result has the summed counts and the last insert id."""
+    rules = SessionRules(link, zone)
+    sql = for_many_rows(query, rules) if isinstance(query, Template) else must_be_text(query)
     form = _multi_row_form(sql)
     rows = iter(rows)
     total = Answer(None, [], 0, 0, 0)
     if form is None:
         for row in rows:
-            _add(total, link.run(sql, row))
+            _add(total, link.run(*with_plain_values(sql, row, rules)))
         return total
     head, group, tail = form
     statement = statement_of(group)
     width = max(1, statement.count)
     size = max(1, min(ROWS_MAX, PARAMS_MAX // width))
-    start = statement_of(head).text
     while (batch := _batch(rows, statement, size))[0]:
         groups, values = batch
-        _add(total, link.run(start + ", ".join(groups) + tail, values if values else None))
+        _add(total, link.run(*with_plain_values(head + ", ".join(groups).replace("%", "%%") + tail, values, rules)))
     return total
 
 
@@ -46,7 +53,7 @@ def _batch(rows: Iterator[Any], statement: Statement, size: int) -> tuple[list[s
     groups: list[str] = []
     values: list[Any] = []
     for row in islice(rows, size):
-        text, ordered = arrange(statement, row)
+        text, ordered = arrange(statement, row if type(row) in (tuple, dict) else from_arrays(row))
         values.extend(ordered)
         groups.append(text)
         data_bytes += sum(len(value) for value in ordered if isinstance(value, (str, bytes)))
@@ -69,7 +76,7 @@ def _multi_row_form(sql: str) -> tuple[str, str, str] | None:
     head, group, tail = match.groups()
     if _PLACEHOLDER.search(head) or _PLACEHOLDER.search(tail) or _SEES_EARLIER_ROWS.search(group + tail):
         return None
-    if not _is_one_group(group):
+    if not _PLACEHOLDER.search(group) or not _is_one_group(group):
         return None
     return head, group, tail
 

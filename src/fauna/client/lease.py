@@ -12,6 +12,7 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any
 
+from fauna.client.session_setup import SessionSetup
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Answer, Link, rows_of
 from fauna.link.row import Rows
@@ -107,8 +108,10 @@ def refuse_if_returned(link: Link) -> None:
 class PooledLink:
     """A link that is checked out by one caller after another, each time with the session that it was opened with."""
 
-    def __init__(self, link: Link) -> None:
+    def __init__(self, link: Link, setup: SessionSetup) -> None:
+        """Take a link that has run `setup`."""
         self.link = link
+        self._setup = setup
         try:
             self._first_context = self._context()
         except BaseException:
@@ -126,6 +129,7 @@ class PooledLink:
             lease.end()
             with suppress(Error):
                 self.link.reset()
+                self._setup.apply(self.link)
                 is_fresh = self._context() == self._first_context
         finally:
             if not is_fresh:

@@ -21,7 +21,7 @@ class Pool[Pooled]:
     """A thread-safe connection pool. Connections are opened on demand and reused."""
 
     def __init__(
-        self, connect: Callable[[], Link], lend: Callable[[Link], Pooled], size: int, wait_s: float,
+        self, connect: Callable[[], PooledLink], lend: Callable[[Link], Pooled], size: int, wait_s: float,
         closed: Callable[[], None] | None = None,
     ) -> None:  # fmt: skip
         """Create the pool. `lend` makes what a caller gets, and `closed` is called when the pool is closed."""
@@ -46,7 +46,7 @@ class Pool[Pooled]:
         if not self._places.acquire(timeout=self._wait_s):
             raise OperationalError(1040, f"timed out after {self._wait_s:g} s waiting for a free connection in the pool")
         try:
-            pooled = take_idle(self._free) or PooledLink(self._connect())
+            pooled = take_idle(self._free) or self._connect()
             lease = Lease(pooled.link)
             try:
                 yield self._lend(lease)

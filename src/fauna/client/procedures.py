@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
+from datetime import tzinfo
 from typing import Any, Final, NamedTuple
 
+from fauna.catalog.literals import quote_name
+from fauna.client.queries import plain_query
 from fauna.link.exceptions import InterfaceError, ProgrammingError
 from fauna.link.interface import Answer, Link
+from fauna.link.sql_text import name_parts
 
-_NAME: Final = re.compile(r"(?:(`(?:[^`]|``)+`|[^`.]+)\.)?(`(?:[^`]|``)+`|[^`.]+)")
 _OUT: Final = (
     "SELECT ORDINAL_POSITION FROM information_schema.PARAMETERS WHERE SPECIFIC_SCHEMA = COALESCE(%s, DATABASE()) "
     "AND SPECIFIC_NAME = %s AND PARAMETER_MODE IN ('OUT', 'INOUT') ORDER BY ORDINAL_POSITION"
@@ -23,30 +25,23 @@ class Called(NamedTuple):
     parameters: Sequence[Any]
 
 
-def call(link: Link, name: str, parameters: Sequence[Any]) -> Called:
+def call(link: Link, name: str, parameters: Sequence[Any], zone: tzinfo | None = None) -> Called:
     """Call the procedure `name`, or `database.name`, each plain or between backticks."""
     if isinstance(parameters, (str, bytes)) or not isinstance(parameters, Sequence):
         raise ProgrammingError(0, f"the parameters of a procedure must be a sequence, not {type(parameters).__name__}")
-    match = _NAME.fullmatch(name) if isinstance(name, str) else None
-    if match is None:
-        raise ProgrammingError(0, f"{name!r} is not a valid procedure name")
-    schema, procedure = (part and _plain(part) for part in match.groups())
-    quoted = ".".join(f"`{part.replace('`', '``')}`" for part in (schema, procedure) if part)
-    marks = ", ".join(["%s"] * len(parameters))
-    answer, out = _without_out(link.run(f"CALL {quoted.replace('%', '%%')}({marks})", tuple(parameters)))
+    *schema, procedure = name_parts(name, "procedure")
+    sql = f"CALL {quote_name(*schema, procedure).replace('%', '%%')}({', '.join(['%s'] * len(parameters))})"
+    answer, out = _without_out(link.run(*plain_query(link, sql, tuple(parameters), zone)))
     values = list(parameters)
     if out is not None:
-        positions = [row[0] for row in link.run(_OUT, (schema, procedure)).rows]
-        (row,) = out.rows
+        positions = [row[0] for row in link.run(_OUT, (schema[0] if schema else None, procedure)).rows]
+        assert out.shape is not None
+        (row,) = map(out.shape.row, out.rows)
         if len(positions) != len(row):
             raise InterfaceError(0, f"the server does not report which parameters of {name} are OUT parameters")
         for position, value in zip(positions, row, strict=True):
             values[position - 1] = value
     return Called(answer, values if isinstance(parameters, list) else tuple(values))
-
-
-def _plain(name: str) -> str:
-    return name[1:-1].replace("``", "`") if name.startswith("`") else name.strip()
 
 
 def _without_out(first: Answer) -> tuple[Answer, Answer | None]:

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Any
 
-from fauna.client.dbapi import Connection, Cursor
+from fauna.client.dbapi import Connection, Cursor, rounded_rows
+from fauna.client.queries import Query, plain_query
 from fauna.link.exceptions import NotSupportedError, ProgrammingError
 from fauna.link.interface import Answer
 
@@ -22,22 +23,22 @@ class StreamCursor(Cursor):
         super().__init__(connection)
         self._reading: Iterator[tuple[Any, ...]] | None = None
 
-    def execute(self, operation: str, parameters: Any = None) -> Cursor:
+    def execute(self, operation: Query, parameters: Any = None) -> Cursor:
         self.end()
-        answer = self._free_link().run(operation, parameters, stream=True)
+        link = self._free_link()
+        answer = link.run(*plain_query(link, operation, parameters, self._zone), stream=True)
         self.connection.end_stream = self.end
         self._begin(answer)
         return self
 
     def _take(self, answer: Answer) -> None:
-        rows = answer.rows
-        if answer.shape is None or isinstance(rows, list):
+        if answer.shape is None or isinstance(answer.rows, list):
             super()._take(answer)
-            self._reading = None if answer.shape is None else iter(rows)
+            self._reading = None if self._rows is None else iter(self._rows)
             return
-        answer.rows = []
+        rows, answer.rows = rounded_rows(answer), []
         super()._take(answer)
-        self._reading, self.rowcount = rows, -1
+        self._reading, self.rowcount = iter(rows), -1
 
     def end(self) -> None:
         """Stop reading and close the stream."""

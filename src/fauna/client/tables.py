@@ -7,40 +7,14 @@ value must not be able to move the cursor or retitle the user's window.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from datetime import timedelta
-from decimal import Decimal
 from typing import Any, Final
 
 from wcwidth import wcswidth
 
+from fauna.link.display import shown
 from fauna.link.interface import Shape
-from fauna.printable import CONTROL, printable
 
 NUMBER_CODES: Final = frozenset({0, 1, 2, 3, 4, 5, 8, 9, 13, 246})
-
-
-def shown(value: Any) -> str:
-    """Format a value as one line of printable text."""
-    if value is None:
-        return "NULL"
-    if isinstance(value, bytes):
-        try:
-            text = value.decode("utf-8")
-        except UnicodeDecodeError:
-            return "0x" + value.hex().upper()
-        if CONTROL.search(text):
-            return "0x" + value.hex().upper()
-        return text
-    return printable(sql_text(value))
-
-
-def sql_text(value: Any) -> str:
-    """Format a value as SQL does. Python would give a TIME in days, and a small DECIMAL with an exponent."""
-    if isinstance(value, timedelta):
-        minutes, rest = divmod(abs(value), timedelta(minutes=1))
-        fraction = f".{rest.microseconds:06}" if rest.microseconds else ""
-        return f"{'-' if value.days < 0 else ''}{minutes // 60:02}:{minutes % 60:02}:{rest.seconds:02}{fraction}"
-    return f"{value:f}" if isinstance(value, Decimal) else str(value)
 
 
 def width(text: str) -> int:

@@ -14,6 +14,7 @@ from sqlalchemy.engine import AdaptedConnection
 
 import fauna
 from fauna.client.dbapi import Connection, Cursor
+from fauna.client.queries import Query
 from fauna.client.stream_cursor import StreamCursor
 from fauna.client.worker_thread import WorkerThread
 
@@ -27,10 +28,10 @@ class AsyncCursor(Cursor):
         super().__init__(connection)
         self._worker = worker
 
-    def execute(self, operation: str, parameters: Any = None) -> Cursor:
+    def execute(self, operation: Query, parameters: Any = None) -> Cursor:
         return _waited(self._worker, super().execute, operation, parameters)
 
-    def executemany(self, operation: str, seq_of_parameters: Iterable[Any]) -> Cursor:
+    def executemany(self, operation: Query, seq_of_parameters: Iterable[Any]) -> Cursor:
         return _waited(self._worker, super().executemany, operation, seq_of_parameters)
 
     def callproc(self, procname: str, parameters: Sequence[Any] = ()) -> Sequence[Any]:
@@ -47,7 +48,7 @@ class AsyncStreamCursor(StreamCursor):
         super().__init__(connection)
         self._worker = worker
 
-    def execute(self, operation: str, parameters: Any = None) -> Cursor:
+    def execute(self, operation: Query, parameters: Any = None) -> Cursor:
         return _waited(self._worker, super().execute, operation, parameters)
 
     def _read(self, count: int | None) -> list[tuple[Any, ...]]:

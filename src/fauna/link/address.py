@@ -113,6 +113,7 @@ _FORMS: Final[dict[str, _Form]] = {
     "others": ("a tuple of (host, port)", lambda value: isinstance(value, tuple)),
     "read": (f"one of {', '.join(READS)}", lambda value: value in READS),
 }
+OPTIONS: Final = frozenset(_FORMS)
 
 
 def address_of(uri: str | None, given: dict[str, Any]) -> Address:
@@ -161,7 +162,8 @@ def options_of(uri: str) -> dict[str, Any]:
     }  # fmt: skip
     if others:
         found["others"] = tuple(map(_host, others))
-    found |= {name: _typed(name, text) for name, text in parse_qsl(parts.query, errors="surrogateescape")}
+    query = parse_qsl(parts.query, keep_blank_values=True, errors="surrogateescape")
+    found |= {name: _typed(name, text) for name, text in query if text or name not in _FORMS}  # sql_mode may be empty
     return {name: value for name, value in found.items() if value is not None}
 
 

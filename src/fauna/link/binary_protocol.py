@@ -171,11 +171,6 @@ def _decimal_at(data: bytes, at: int) -> tuple[Decimal, int]:
     return Decimal(value.decode("ascii")), at
 
 
-def _float_at(data: bytes, at: int) -> tuple[float, int]:
-    # Round to six digits, as the text protocol prints a FLOAT, so that both protocols return the same number.
-    return float(f"{_FLOAT.unpack_from(data, at)[0]:.6g}"), at + 4
-
-
 def _rounded(read: Read, decimals: int) -> Read:
     """Return a reader that rounds to the column's declared decimals, as the text protocol does."""
 
@@ -187,7 +182,6 @@ def _rounded(read: Read, decimals: int) -> Read:
 
 
 _NOT_FIXED: Final = 31
-_FLOAT: Final = struct.Struct("<f")
 
 
 def _date_at(data: bytes, at: int) -> tuple[date | str, int]:
@@ -232,7 +226,7 @@ def reader(type_code: int, flags: int, charset: int, decimals: int) -> Read:
     if type_code == DOUBLE:
         return _fixed("<d")
     if type_code == FLOAT:
-        return _rounded(_fixed("<f"), decimals) if decimals < _NOT_FIXED else _float_at
+        return _rounded(_fixed("<f"), decimals) if decimals < _NOT_FIXED else _fixed("<f")
     if type_code in (DECIMAL, NEWDECIMAL):
         return _decimal_at
     if type_code == DATE:

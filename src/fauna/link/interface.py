@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from types import TracebackType
 from typing import Any, NamedTuple, Protocol
 
 from fauna.link.exceptions import Error, ProgrammingError
-from fauna.link.row import Row, Rows, row_class
+from fauna.link.row import Row, Rows, row_maker
+from fauna.link.value_types import ValueType, float_rounding
 
 
 class Column(NamedTuple):
@@ -26,21 +27,24 @@ class Column(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Shape:
-    """The description of a result's rows: columns, names, and the SDK's row class.
+    """The description of a result's rows: columns, their names and types, and the maker of the SDK's rows.
 
+    rounded      rounds the FLOATs of a row, if there are any
     definitions  the driver's column definitions, for a text result from a server
     """
 
     columns: tuple[Column, ...]
     names: tuple[str, ...]
-    row: type[Row]
+    types: tuple[ValueType, ...]
+    row: Callable[[Iterable[Any]], Row] = field(compare=False)
+    rounded: Callable[[Sequence[Any]], tuple[Any, ...]] | None = field(compare=False)
     definitions: tuple[Any, ...] = field(default=(), compare=False)
 
     @classmethod
-    def of(cls, columns: Iterable[Column], definitions: Iterable[Any] = ()) -> Shape:
-        columns = tuple(columns)
+    def of(cls, columns: Iterable[Column], types: Iterable[ValueType], definitions: Iterable[Any] = ()) -> Shape:
+        columns, types = tuple(columns), tuple(types)
         names = tuple(column.name for column in columns)
-        return cls(columns, names, row_class(names), tuple(definitions))
+        return cls(columns, names, types, row_maker(names, types), float_rounding(types), tuple(definitions))
 
 
 def _nothing() -> None: ...
@@ -50,7 +54,8 @@ class Answer:
     """The result of one statement, with Python values. It is not a dataclass, for speed: one is created for every statement.
 
     shape   None if the statement returns no result set
-    rows    a list of tuples, or for a streamed result an iterator that reads from the server
+    rows    a list of tuples, or for a streamed result an iterator that reads from the server. A FLOAT has all the
+            digits that were sent; see `Shape.rounded`
     affected_rows  for a buffered result set, the number of rows
     close   ends a streamed result early; the link is busy until then
     out     the row holds a procedure's OUT and INOUT parameters, by name
@@ -185,11 +190,12 @@ def rows_of(answer: Answer) -> Rows:
     shape = answer.shape
     if shape is None:
         rows = Rows()
-        rows.columns = ()
+        rows.columns = rows._types = ()
         rows.rowcount = answer.affected_rows
     else:
         rows = Rows(map(shape.row, answer.rows))
         rows.columns = shape.names
+        rows._types = shape.types
         rows.rowcount = len(rows)
     rows.lastrowid = answer.insert_id
     rows.warnings = answer.warnings

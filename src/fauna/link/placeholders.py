@@ -8,7 +8,7 @@ doubling. A `?` outside quotes is a placeholder too.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -83,6 +83,15 @@ def _scan(sql: str, tokens: re.Pattern[str]) -> Statement:
 
 def arrange(statement: Statement, params: Any) -> tuple[str, Sequence[Any]]:
     """Return the text to send and its values in order. A list among the values expands to `(?, ?, …)`, for IN."""
+    values = in_order(statement, params)
+    for value in values:
+        if isinstance(value, (list, tuple, set, frozenset)):
+            return _expanded(statement, values)
+    return statement.text, values
+
+
+def in_order(statement: Statement, params: Any) -> Sequence[Any]:
+    """Return the value of each placeholder."""
     values: Sequence[Any]
     if isinstance(params, (tuple, list)):
         if statement.names is not None and params:
@@ -94,10 +103,7 @@ def arrange(statement: Statement, params: Any) -> tuple[str, Sequence[Any]]:
         values = (params,)
     if len(values) != len(statement.parts) - 1:
         raise ProgrammingError(0, f"the statement has {statement.count} placeholders, but {len(values)} values were given")
-    for value in values:
-        if isinstance(value, (list, tuple, set, frozenset)):
-            return _expanded(statement, values)
-    return statement.text, values
+    return values
 
 
 def _by_name(statement: Statement, params: Mapping[str, Any]) -> Sequence[Any]:
@@ -111,13 +117,17 @@ def _by_name(statement: Statement, params: Mapping[str, Any]) -> Sequence[Any]:
     return [params[name] for name in statement.names]
 
 
+def must_have_items(values: Collection[Any]) -> None:
+    if not values:
+        raise ProgrammingError(0, "an empty list cannot be represented in SQL; omit the condition instead")
+
+
 def _expanded(statement: Statement, values: Sequence[Any]) -> tuple[str, Sequence[Any]]:
     text = [statement.parts[0]]
     flat: list[Any] = []
     for value, part in zip(values, statement.parts[1:], strict=True):
         if isinstance(value, (list, tuple, set, frozenset)):
-            if not value:
-                raise ProgrammingError(0, "an empty list cannot be represented in SQL; omit the condition instead")
+            must_have_items(value)
             flat.extend(value)
             text.append("(" + ", ".join("?" * len(value)) + ")")
         else:

@@ -23,7 +23,7 @@ from pymysql.protocol import FieldDescriptorPacket, MysqlPacket  # type: ignore[
 
 from fauna.link import hosts
 from fauna.link.address import Address
-from fauna.link.binary_protocol import Read, execute_payload, read_row, reader
+from fauna.link.binary_protocol import BINARY_CHARSET, UNSIGNED_FLAG, Read, execute_payload, read_row, reader
 from fauna.link.exceptions import Error, InterfaceError, OperationalError, ProgrammingError, error_of
 from fauna.link.interface import Answer, Column, Guard, Shape
 from fauna.link.invalidation import first_keyword, keeps_prepared_valid, may_set_charset
@@ -31,6 +31,7 @@ from fauna.link.mysql_connection import MysqlConnection
 from fauna.link.placeholders import arrange, statement_of
 from fauna.link.session_record import SessionRecord
 from fauna.link.surrogate_utf8 import ANY_BYTES
+from fauna.link.value_types import ValueType, value_type
 
 STATEMENTS_MAX: Final = 256  # prepared statements kept open per connection; the least used is closed first
 _COM_RESET_CONNECTION: Final = 0x1F
@@ -353,7 +354,7 @@ class ServerLink:
         if known is not None and known.definitions == definitions:
             return known
         fields = [FieldDescriptorPacket(packet.get_all_data(), "utf8") for packet in packets]
-        shape = Shape.of(Column(*field.description()) for field in fields)
+        shape = Shape.of([Column(*field.description()) for field in fields], map(_value_type, fields))
         return _Form(definitions, shape, tuple(reader(f.type_code, f.flags, f.charsetnr, f.scale) for f in fields))
 
     def _binary_rows(self, form: _Form) -> Iterator[tuple[Any, ...]]:
@@ -484,7 +485,16 @@ class ServerLink:
 
 
 def _shape_of(result: Any) -> Shape:
-    return Shape.of((Column(*described) for described in result.description), result.fields)
+    return Shape.of([Column(*described) for described in result.description], map(_value_type, result.fields), result.fields)
+
+
+def _value_type(field: Any) -> ValueType:
+    is_unsigned = bool(field.flags & UNSIGNED_FLAG)
+    digits = field.length - bool(field.scale) - (not is_unsigned)  # the length includes the point and the sign
+    return value_type(
+        field.type_code, is_unsigned=is_unsigned, is_binary=field.charsetnr == BINARY_CHARSET,
+        precision=digits if field.db else 0, scale=field.scale,
+    )  # fmt: skip
 
 
 def _text_answer(result: Any) -> Answer:

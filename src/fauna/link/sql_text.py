@@ -6,6 +6,9 @@ import re
 from collections.abc import Callable
 from typing import Final
 
+from fauna.link.exceptions import ProgrammingError
+
+_NAME: Final = re.compile(r"(?:(`(?:[^`]|``)+`|[^`.]+)\.)?(`(?:[^`]|``)+`|[^`.]+)")
 _MYSQL_QUOTED: Final = re.compile(
     r"""'(?:[^'\\]++|\\.|'')*+(?:'|\\?\Z)|"(?:[^"\\]++|\\.|"")*+(?:"|\\?\Z)"""  # a text may be cut inside a string
     r"""|`(?:[^`]++|``)*+`|(?:--(?=\s)|#)[^\n]*|/\*(?!M?!).*?\*/""",
@@ -36,6 +39,14 @@ def replaced(sql: str, pattern: re.Pattern[str], replacement: Callable[[re.Match
         parts += [sql[at : found.start()], replacement(found)]
         at = found.end()
     return "".join(parts) + sql[at:]
+
+
+def name_parts(name: str, what: str) -> list[str]:
+    """Split `name` or `database.name`, each plain or between backticks, into its unquoted parts."""
+    match = _NAME.fullmatch(name) if isinstance(name, str) else None
+    if match is None:
+        raise ProgrammingError(0, f"{name!r} is not a valid {what} name")
+    return [part[1:-1].replace("``", "`") if part.startswith("`") else part.strip() for part in match.groups() if part]
 
 
 def group_end(mask: str, start: int) -> int:

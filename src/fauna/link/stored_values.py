@@ -69,20 +69,16 @@ def _collated(text: str, collation: str) -> Bound:
 
 
 def refuse_unstorable(value: datetime) -> None:
-    """Refuse pandas.NaT, and a datetime with a time zone, because dropping the zone would store a different instant."""
-    if value != value:
-        raise ProgrammingError(0, f"{value} cannot be represented in SQL; pass None for a missing value")
+    """Refuse a datetime with a time zone, because dropping the zone would store a different instant."""
     if value.tzinfo is not None:
-        raise ProgrammingError(
-            0, "cannot store a datetime that has a time zone: convert it first, "
-               "for instance value.astimezone(UTC).replace(tzinfo=None)",
-        )  # fmt: skip
+        raise ProgrammingError(0, "a datetime with a time zone must be converted to the session's time zone first")
 
 
 def _converter(sql_type: SqlType) -> Callable[[Any], Any]:
-    if sql_type.kind is Kind.FLOAT and sql_type.scale < SCALE_NOT_FIXED:  # a server sends only the declared decimals
-        return lambda value: round(float(value), sql_type.scale)
-    return to_python(sql_type)
+    if sql_type.kind is not Kind.FLOAT:
+        return to_python(sql_type)
+    # A server sends only the declared decimals.
+    return float if sql_type.scale >= SCALE_NOT_FIXED else lambda value: round(float(value), sql_type.scale)
 
 
 def decoder(columns: tuple[ResultColumn, ...]) -> Decode | None:

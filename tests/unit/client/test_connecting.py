@@ -187,3 +187,21 @@ def test_a_pool_lends_no_connection_from_before_a_restart(tmp_path) -> None:
             pass
     with pool, faunadb.start(data=tmp_path, port=first.port), pool.connection() as db:
         assert db.query("SELECT 1").scalar() == 1
+
+
+def test_session_settings_outlast_a_reset(connect_args: dict[str, Any]) -> None:
+    options = {"time_zone": "+02:00", "sql_mode": "", "innodb_lock_wait_timeout": "7", "foreign_key_checks": False,
+               "init_command": "SET @a = '5%;'; SET @b = @@time_zone"}  # fmt: skip
+    select = "SELECT @@time_zone, @@sql_mode, @@innodb_lock_wait_timeout, @@foreign_key_checks, @a, @b"
+    expected = [("+02:00", "", 7, 0, "5%;", "+02:00")]
+    with database.pool(size=1, **connect_args, **options) as pool:
+        for _ in range(2):
+            with pool.connection() as db:
+                assert db.query(select) == expected
+                db.execute("SET time_zone = '+09:00', @a = 0")
+    with fauna.connect(**connect_args, **options) as connection:
+        assert connection.cursor().execute(select).fetchall() == expected
+    with pytest.raises(fauna.Error, match="1298"):
+        database.connect(**connect_args, time_zone="Nowhere")
+    with pytest.raises(fauna.InterfaceError, match="sql_mode= must be"):
+        database.connect(**connect_args, sql_mode=["ANSI"])

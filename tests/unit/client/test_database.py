@@ -59,7 +59,7 @@ def test_rows(db: database.Database) -> None:
     assert (rows[0]["name"], rows[1].id, rows.scalar()) == ("x", 8, 7)
     first = rows.first()
     assert first is not None and dict(first) == {"id": 7, "name": "x"}
-    assert list(rows.dicts())[1] == {"id": 8, "name": "y"}
+    assert rows.dicts()[1] == {"id": 8, "name": "y"}
     assert db.query("SELECT 1 FROM DUAL WHERE 1 = 0").first() is None
 
 

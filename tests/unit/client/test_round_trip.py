@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from datetime import date, datetime, timedelta
+import contextlib
+import random
+from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from typing import Any
+from zoneinfo import ZoneInfo
 
 import pytest
 from hypothesis import HealthCheck, given, settings
@@ -12,6 +15,7 @@ from hypothesis import strategies as st
 
 from fauna import database
 from fauna.link.exceptions import Error
+from tests.harness import faunadb
 
 TEXT = st.text(st.characters(exclude_categories=("Cs",)), max_size=40)
 TIMES = st.timedeltas(-timedelta(hours=838, minutes=59, seconds=59), timedelta(hours=838, minutes=59, seconds=59))
@@ -70,9 +74,60 @@ def test_pandas_timestamps(db: database.Database) -> None:
     db.execute("CREATE TABLE moments (at DATETIME(6))")
     for _ in range(4):
         db.execute("INSERT INTO moments VALUES (%s)", (pandas.Timestamp("2024-01-02 03:04:05.123456789"),))
-        with pytest.raises(Error, match="NaT"):
-            db.execute("INSERT INTO moments VALUES (%s)", (pandas.NaT,))
+        db.execute("INSERT INTO moments VALUES (%s)", (pandas.NaT,))
+    assert db.query("SELECT COUNT(*) FROM moments WHERE at IS NULL").scalar() == 4
     assert db.query("SELECT COUNT(*) FROM moments WHERE at = '2024-01-02 03:04:05.123456'").scalar() == 4
+
+
+def test_numpy_scalars(db: database.Database) -> None:
+    numpy, pandas = pytest.importorskip("numpy"), pytest.importorskip("pandas")
+    pairs = [
+        (numpy.int8(-1), -1), (numpy.uint64(2**64 - 1), 2**64 - 1), (numpy.True_, 1), (numpy.float32(0.5), 0.5), (numpy.str_("é"), "é"),
+        (numpy.longdouble(2), 2.0), (numpy.datetime64("2024-02-29"), date(2024, 2, 29)), (numpy.datetime64("NaT", "ns"), None),
+        (numpy.datetime64("1969-01-01T01:02:03.000004999"), datetime(1969, 1, 1, 1, 2, 3, 4)), (pandas.NA, None),
+        (numpy.timedelta64(-5000, "ns"), timedelta(microseconds=-5)), (pandas.Timedelta(hours=30), timedelta(hours=30)),
+    ]  # fmt: skip
+    for value, plain in pairs:
+        assert db.query("SELECT %(v)s", {"v": value}) == db.query(t"SELECT {value}") == db.query("SELECT %s", (plain,)), plain
+    db.execute("CREATE TABLE numbers (a INT, b INT)")
+    assert db.execute_many("INSERT INTO numbers VALUES (%s, %s)", numpy.arange(6).reshape(3, 2)) == 3
+    assert db.query(t"SELECT b FROM numbers WHERE a IN {numpy.array([0, 4])} ORDER BY b") == [(1,), (5,)]
+
+
+@pytest.mark.real_start
+@pytest.mark.parametrize("zone", ["SYSTEM", "Australia/Lord_Howe", "-03:30"])
+def test_a_datetime_with_a_time_zone_keeps_its_instant(zone: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    pandas = pytest.importorskip("pandas")
+    monkeypatch.setenv("TZ", "Europe/Berlin")
+    rules = {"SYSTEM": ZoneInfo("Europe/Berlin"), "-03:30": datetime.fromisoformat("2000-01-01T00-03:30").tzinfo}.get(
+        zone
+    ) or ZoneInfo(zone)
+    dice = random.Random(zone)
+    changes = [
+        datetime.fromisoformat(f"{text}Z") for text in ("2024-03-31T01", "2024-10-27T01", "2024-04-06T15", "2024-10-05T15:30")
+    ]
+    moments = [change + timedelta(seconds=dice.uniform(-5000, 5000)) for change in changes for _ in range(8)] + changes
+    moments += [datetime.fromtimestamp(dice.uniform(1e5, 5e9), UTC) for _ in range(12)]
+    rows = [(m.astimezone(ZoneInfo("Asia/Kathmandu")), m if m.year < 2038 else None) for m in moments]
+    expected = [
+        (m.astimezone(rules).replace(tzinfo=None), stamp and stamp.replace(tzinfo=None))
+        for m, (_, stamp) in zip(moments, rows, strict=True)
+    ]
+    server = faunadb.start() if zone == "SYSTEM" else None
+    where = {"host": server.host, "port": server.port, "password": server.password} if server else {"path": ":memory:"}
+    with (
+        server or contextlib.nullcontext(),
+        database.connect(**where, time_zone=zone, init_command="CREATE DATABASE z; USE z") as db,
+    ):
+        db.execute("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, wall DATETIME(6), stamp TIMESTAMP(6) NULL)")
+        for wall, stamp in rows:
+            db.execute("INSERT INTO t VALUES (NULL, %(wall)s, %(stamp)s)", {"wall": wall, "stamp": stamp})
+        db.execute_many("INSERT INTO t VALUES (NULL, %s, %s)", rows)
+        db.insert("t", pandas.DataFrame(rows, columns=["wall", "stamp"]))
+        for number, (_, stamp) in enumerate(rows, 1):
+            assert db.execute(t"UPDATE t SET stamp = {stamp} WHERE id = {number}") == 0
+        db.execute("SET time_zone = '+00:00'")
+        assert db.query("SELECT wall, stamp FROM t ORDER BY id") == expected * 3
 
 
 def test_a_lone_surrogate_is_refused(db: database.Database) -> None:

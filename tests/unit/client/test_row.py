@@ -43,6 +43,13 @@ def test_unknown_names_are_named_with_the_nearest() -> None:
         row[2]
 
 
+def test_replace() -> None:
+    row = row_class(("a", "b"))((1, 2))
+    assert row._replace(b=3).b == 3 and row == (1, 2)
+    with pytest.raises(TypeError, match="no column 'c'"):
+        row._replace(c=3)
+
+
 def test_rows_travel() -> None:
     row = row_class(("id", "total"))((1, 2))
     again = pickle.loads(pickle.dumps(row))

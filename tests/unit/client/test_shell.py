@@ -16,7 +16,7 @@ from fauna.client.shell import ACTIONS, Leave, Options, Output, Shell, history_p
 from fauna.link.exceptions import error_of
 from fauna.link.interface import Answer, Column, Shape
 
-SHAPE = Shape.of([Column("id", 3, None, None, None, None, True), Column("name", 253, None, None, None, None, True)])
+SHAPE = Shape.of([Column("id", 3, None, None, None, None, True), Column("name", 253, None, None, None, None, True)], ())
 
 
 class MemoryLink:

@@ -7,7 +7,7 @@ from fauna.link.interface import Column, Shape
 
 
 def shape(*columns: tuple[str, int]) -> Shape:
-    return Shape.of(Column(name, code, None, None, None, None, True) for name, code in columns)
+    return Shape.of([Column(name, code, None, None, None, None, True) for name, code in columns], ())
 
 
 def test_a_table_lines_up_chinese_text_and_puts_numbers_right() -> None:

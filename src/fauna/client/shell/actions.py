@@ -12,7 +12,8 @@ from fauna.client.shell.output import default_pager
 from fauna.client.shell.reader import unquoted
 from fauna.client.shell.shell import Action, Failed, Leave, Shell
 from fauna.client.sql_lines import sql_lines
-from fauna.client.tables import shown, table
+from fauna.client.tables import table
+from fauna.link.display import shown
 from fauna.settings import VERSION
 
 SOURCE_DEPTH_MAX: Final = 16

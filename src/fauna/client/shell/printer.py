@@ -13,7 +13,8 @@ from fauna.client.shell import plain
 from fauna.client.shell.options import Options
 from fauna.client.shell.output import Output
 from fauna.client.statements import Piece
-from fauna.client.tables import sql_text, table, vertical
+from fauna.client.tables import table, vertical
+from fauna.link.display import sql_text
 from fauna.link.interface import Answer, Shape
 from fauna.link.row import unique_names
 from fauna.printable import printable_json, printable_lines

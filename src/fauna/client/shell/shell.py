@@ -15,7 +15,7 @@ from fauna.client.shell.output import Output
 from fauna.client.shell.printer import Printer
 from fauna.client.shell.reader import Command, Reader, pieces, unquoted
 from fauna.client.statements import Piece
-from fauna.client.tables import shown
+from fauna.link.display import shown
 from fauna.link.exceptions import Error
 from fauna.link.interface import Answer, Link
 from fauna.printable import printable_lines

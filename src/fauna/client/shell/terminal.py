@@ -14,7 +14,7 @@ from typing import Any, Final
 from fauna.client.shell.history_filter import HistoryFilter
 from fauna.client.shell.reader import complete, lines_of, unquoted
 from fauna.client.shell.shell import Failed, Leave, Shell
-from fauna.client.tables import shown
+from fauna.link.display import shown
 from fauna.link.exceptions import Error
 
 PROMPT: Final = "faunadb [\\d]> "

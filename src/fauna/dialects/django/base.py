@@ -8,16 +8,18 @@ from typing import Any, Final
 from django.core.exceptions import ImproperlyConfigured
 from django.db.backends.base.operations import BaseDatabaseOperations
 from django.utils.asyncio import async_unsafe
+from django.utils.timezone import get_default_timezone
 
 from fauna.client.dbapi import Connection, connect
 from fauna.client.memory import NAME
+from fauna.client.session_setup import SessionSetup
 from fauna.database import MAIN
 from fauna.dialects.django import mysql_backend
 from fauna.dialects.django.client import DatabaseClient
 from fauna.dialects.django.creation import DirectoryCreation
 from fauna.dialects.django.cursor import DjangoCursor, literal
 
-_MYSQL_ONLY: Final = ("conv", "charset", "client_flag", "init_command")
+_MYSQL_ONLY: Final = ("conv", "charset", "client_flag")
 _kept: Final[dict[Path, Connection]] = {}
 """An extra connection per directory, which keeps the database open between requests (each request has its own connection)."""
 
@@ -49,7 +51,8 @@ class DatabaseWrapper(mysql_backend.base.DatabaseWrapper):
         options = {name: value for name, value in self.settings_dict["OPTIONS"].items() if name != "isolation_level"}
         if not self.settings_dict["HOST"]:
             given = {"path": _directory(self.settings_dict, self.alias), "database": MAIN, **options}
-        return {"found_rows": True} | {name: value for name, value in given.items() if name not in _MYSQL_ONLY}
+        given = {name: value for name, value in given.items() if name not in _MYSQL_ONLY}
+        return {"found_rows": True} | SessionSetup.of(None, given).others(given)
 
     @async_unsafe  # type: ignore[untyped-decorator]
     def get_new_connection(self, conn_params: dict[str, Any]) -> Connection:
@@ -60,14 +63,12 @@ class DatabaseWrapper(mysql_backend.base.DatabaseWrapper):
 
     def init_connection_state(self) -> None:
         super().init_connection_state()
-        command = self.settings_dict["OPTIONS"].get("init_command")
-        if command:
-            with self.cursor() as cursor:
-                cursor.execute(command)
+        with self.wrap_database_errors:  # after Django's own settings, so that OPTIONS override them
+            SessionSetup.of(None, self.settings_dict["OPTIONS"]).apply(self.connection.link)
 
     @async_unsafe  # type: ignore[untyped-decorator]
     def create_cursor(self, name: str | None = None) -> Any:
-        return mysql_backend.base.CursorWrapper(self.connection.cursor(DjangoCursor))
+        return mysql_backend.base.CursorWrapper(DjangoCursor(self.connection, self.timezone or get_default_timezone()))
 
     def _set_autocommit(self, autocommit: bool) -> None:
         with self.wrap_database_errors:

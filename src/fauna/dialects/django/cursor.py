@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import datetime, timedelta, tzinfo
 from typing import Any, Final
 
 from pymysql import converters  # type: ignore[import-untyped]
 
 from fauna.client.dbapi import Connection, Cursor
+from fauna.client.queries import Query
 from fauna.link.interface import Answer
 
 _TIME: Final = 11
@@ -17,11 +18,13 @@ _DAY: Final = timedelta(days=1)
 class DjangoCursor(Cursor):
     """A cursor that returns rows as tuples and TIME as a time of day, and can show its last statement with the values."""
 
-    def __init__(self, connection: Connection) -> None:
+    def __init__(self, connection: Connection, zone: tzinfo) -> None:
+        """Create the cursor. `zone` is the one in which Django stores datetimes."""
         super().__init__(connection)
-        self._last: tuple[str, Any] = "", None
+        self._zone = zone
+        self._last: tuple[Query, Any] = "", None
 
-    def execute(self, operation: str, parameters: Any = None) -> Cursor:
+    def execute(self, operation: Query, parameters: Any = None) -> Cursor:
         self._last = operation, parameters
         return super().execute(operation, parameters)
 
@@ -41,8 +44,8 @@ class DjangoCursor(Cursor):
     def _executed(self) -> str:
         """Return the last statement with its values, for `connection.queries` and the debug log. This text is never run."""
         sql, parameters = self._last
-        if parameters is None:
-            return sql
+        if parameters is None or not isinstance(sql, str):
+            return str(sql)
         if isinstance(parameters, dict):
             return sql % {name: literal(value) for name, value in parameters.items()}
         return sql % tuple([literal(value) for value in parameters])

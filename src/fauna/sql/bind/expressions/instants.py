@@ -18,6 +18,7 @@ from fauna.ir.expressions import (
     BoundSelect,
     BoundSetOperation,
     ColumnRef,
+    Const,
     DerivedSource,
     Op,
     OrderKey,
@@ -106,15 +107,25 @@ def all_instants(context: BindContext, nodes: Sequence[Typed]) -> list[Typed] | 
 
 
 def instant_to_store(context: BindContext, node: Typed) -> Typed | None:
-    """Return `instant_of` a value that a TIMESTAMP column is assigned.  Here NOW() is an instant too."""
+    """Return `instant_of` a value that a TIMESTAMP column is assigned.  NOW() and FROM_UNIXTIME() are instants too."""
     if isinstance(node, Op) and node.name == "NOW" and context.scope.time_zone != "UTC":
         args = [replace(arg, name="utc_now") if isinstance(arg, SessionValue) and arg.name == "now" else arg for arg in node.args]
         return replace(node, type=SqlType(Kind.TIMESTAMP, scale=node.type.scale), name="UTC_TIMESTAMP", args=tuple(args))
+    if _is_from_unixtime(node) and context.scope.time_zone != "UTC":
+        assert isinstance(node, Op)
+        seconds, zone = node.args
+        return replace(node, type=SqlType(Kind.TIMESTAMP, scale=node.type.scale), args=(seconds, Const(zone.type, False, "UTC")))
     if isinstance(node, QueryOp) and node.name == "SUBQUERY" and isinstance(node.query, BoundSelect) and not node.query.source:
         query = with_instants(context, node.query, stored=(0,))
         if query.outputs[0].form == INSTANT:
             return replace(node, type=query.outputs[0].expr.type, query=query)
     return instant_of(context, node)
+
+
+def _is_from_unixtime(node: Typed) -> bool:
+    """Return whether this is a call without a format, whose result no cast has changed."""
+    is_call = isinstance(node, Op) and node.name == "FROM_UNIXTIME" and len(node.args) == 2
+    return is_call and node.type.kind is Kind.DATETIME
 
 
 def as_instant(context: BindContext, node: Typed, column: str) -> Typed:
