@@ -27,15 +27,19 @@ _SCALARS: Final = frozenset({type(None), str, int, float, bytes})
 
 def row_texts(names: Sequence[str], columns: Sequence[Column], rules: SessionRules) -> Any:
     """Return an array with the text `(…),` of each row."""
-    fields = []
+    parts, after = [], "("
     for name, column in zip(names, columns, strict=True):
         try:
-            fields.append(_literals(column, rules).fill_null("NULL"))
+            texts, quote = _literals(column, rules)
         except (Error, pa.ArrowException, OverflowError, TypeError, ValueError) as problem:
             if isinstance(problem, Error) and problem.errno:
                 raise
             raise DataError(0, f"column {name!r} cannot be inserted: {problem}") from None
-    return _joined("(", pc.binary_join_element_wise(*fields, pa.scalar(",", _TEXT)), "),")
+        if texts.null_count:
+            texts, quote = _quoted(texts, quote).fill_null("NULL"), ""
+        parts += [after + quote, texts]
+        after = quote + ","
+    return _joined(*parts, after[:-1] + "),")
 
 
 def python_values(column: Column) -> list[Any]:
@@ -74,32 +78,32 @@ def _simplified(array: Any) -> Any:
     return array
 
 
-def _literals(column: Column, rules: SessionRules) -> Any:
-    """Return an array of literals, in which NULL may be a missing value."""
+def _literals(column: Column, rules: SessionRules) -> tuple[Any, str]:
+    """Return an array of texts, in which NULL may be a missing value, and the quote that makes them literals."""
     if isinstance(column, list):
-        return _one_by_one(column, rules)
+        return _one_by_one(column, rules), ""
     array, types = _simplified(column), pa.types
     kind = array.type
     if types.is_integer(kind) or types.is_boolean(kind) or types.is_null(kind):
-        return (array.cast(pa.int8()) if types.is_boolean(kind) else array).cast(_TEXT)
+        return (array.cast(pa.int8()) if types.is_boolean(kind) else array).cast(_TEXT), ""
     if types.is_floating(kind) and pc.all(pc.is_finite(doubles := array.cast(pa.float64())), min_count=0).as_py():
-        return _replaced(doubles.cast(_TEXT), "e+", "e")
+        return _replaced(doubles.cast(_TEXT), "e+", "e"), ""
     if types.is_decimal(kind) and not _has(texts := array.cast(_TEXT), "E"):  # with an exponent it would be a DOUBLE
-        return texts
+        return texts, ""
     if types.is_large_string(kind):
         array.validate(full=True)
         if _has(array, "\\") and rules.has_backslash_escapes:
             array = pc.replace_substring(array, "\\", "\\\\")
-        return _quoted(_replaced(array, "'", "''"))
+        return _replaced(array, "'", "''"), "'"
     if types.is_date(kind):
-        return _quoted(array.cast(_TEXT))
+        return array.cast(_TEXT), "'"
     if types.is_timestamp(kind):
         return _instants(array, rules) if kind.tz else _times(array, [pa.timestamp("s"), pa.timestamp("ms")])
     if types.is_time(kind):
         return _times(array, [pa.time32("s"), pa.time32("ms")])
     if types.is_duration(kind) and _is_within_a_day(microseconds := array.cast(pa.int64())):
         return _literals(microseconds.cast(pa.time64("us")), rules)
-    return _one_by_one(array, rules)
+    return _one_by_one(array, rules), ""
 
 
 def _one_by_one(column: Column, rules: SessionRules) -> Any:
@@ -111,22 +115,22 @@ def _is_within_a_day(microseconds: Any) -> bool:
     return low is None or 0 <= low and high < _DAY_US
 
 
-def _times(array: Any, coarser: list[Any]) -> Any:
+def _times(array: Any, coarser: list[Any]) -> tuple[Any, str]:
     """Write times without needless decimals, which the engine would have to cut off."""
     for kind in coarser:
         with suppress(pa.ArrowInvalid):  # it would lose digits
-            return _quoted(array.cast(kind).cast(_TEXT))
-    return _quoted(array.cast(_TEXT))
+            return array.cast(kind).cast(_TEXT), "'"
+    return array.cast(_TEXT), "'"
 
 
-def _instants(array: Any, rules: SessionRules) -> Any:
+def _instants(array: Any, rules: SessionRules) -> tuple[Any, str]:
     """Write instants as local times of the session: by days, except around a change of its offset."""
     utc = array.cast(pa.timestamp("us"))
     days = utc.cast(pa.date32()).cast(pa.int32()).dictionary_encode()
     offsets = pa.array([_steady_offset_s(day, rules) for day in days.dictionary.to_pylist()], pa.duration("s")).take(days.indices)
-    texts = _literals(pc.add(utc, offsets), rules)
+    texts = _quoted(*_literals(pc.add(utc, offsets), rules))
     near_change = pc.and_(offsets.is_null(), array.is_valid())
-    return pc.replace_with_mask(texts, near_change, _one_by_one(array.filter(near_change), rules))
+    return pc.replace_with_mask(texts, near_change, _one_by_one(array.filter(near_change), rules)), ""
 
 
 def _steady_offset_s(day: int, rules: SessionRules) -> int | None:
@@ -146,9 +150,10 @@ def _replaced(texts: Any, old: str, new: str) -> Any:
     return pc.replace_substring(texts, old, new) if _has(texts, old) else texts
 
 
-def _quoted(texts: Any) -> Any:
-    return _joined("'", texts, "'")
+def _quoted(texts: Any, quote: str) -> Any:
+    return _joined(quote, texts, quote) if quote else texts
 
 
-def _joined(before: str, texts: Any, after: str) -> Any:
-    return pc.binary_join_element_wise(pa.scalar(before, _TEXT), texts, pa.scalar(after, _TEXT), pa.scalar("", _TEXT))
+def _joined(*parts: Any) -> Any:
+    """Concatenate arrays and strings, row by row."""
+    return pc.binary_join_element_wise(*[pa.scalar(part, _TEXT) if isinstance(part, str) else part for part in (*parts, "")])

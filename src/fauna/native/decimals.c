@@ -24,8 +24,10 @@ int shift_digits(Exact *number, int64_t digits, int cut) {
 int parse_exact(const char *text, size_t size, Exact *number, int *scale) {
   const char *end = text + size;
   int negative = text < end && *text == '-', digits = 0, point = -1;
-  Exact found = 0;
-  for (text += negative; text < end; text++) {
+  int64_t first = 0; /* the leading digits, which need no wide arithmetic */
+  for (text += negative; text < end && digits < 18 && is_digit(*text); text++, digits++) first = first * 10 + (*text - '0');
+  Exact found = first;
+  for (; text < end; text++) {
     if (*text == '.') {
       if (point >= 0 || !digits) return 0;
       point = digits;

@@ -2,7 +2,7 @@
 #ifndef FAUNA_MODULE_H
 #define FAUNA_MODULE_H
 
-#define Py_LIMITED_API 0x030e0000
+#define Py_LIMITED_API 0x030d0000 /* in 3.14's version, each type check is a function call */
 #include <Python.h>
 
 /* Code outside `#ifdef FAUNA_LINUX` needs only POSIX. -DFAUNA_PORTABLE builds on Linux what other systems get. */

@@ -1,5 +1,6 @@
 #include "stores.h"
 
+#include <float.h>
 #include <math.h>
 
 #include "dates.h"
@@ -52,7 +53,12 @@ static PyObject *real_of(const Store *store, double value, int made) {
 
 static PyObject *real(const Store *store, const char *text, size_t size, int made) {
   char copy[NUMBER_CHARACTERS_MAX + 1];
+  Exact number;
+  int scale;
   if (size == 0 || size > NUMBER_CHARACTERS_MAX) return NULL;
+  /* Both operands are exact as doubles, so their quotient is correctly rounded. */
+  if (size <= DBL_DIG && parse_exact(text, size, &number, &scale) && number != 0)
+    return real_of(store, (double)(int64_t)number / (double)(int64_t)power_of_ten(scale), made);
   int digits = 0, points = 0, exponents = 0;
   for (size_t i = 0; i < size; i++) {
     char c = text[i];
@@ -104,12 +110,12 @@ int64_t count_characters(const char *text, size_t size, int reach) {
   return count;
 }
 
-/* "YYYY-MM-DD HH:MM:SS" with as many digits of a second as the column has. */
+/* "YYYY-MM-DD HH:MM:SS" with as many digits of a second as the column has. If `low` is set, further ones are cut off. */
 static PyObject *moment(const Store *store, const char *text, size_t size, int made) {
   char whole[] = "0000-00-00 00:00:00.000000";
   size_t wanted = store->scale ? 20 + (size_t)store->scale : 19;
   Moment parts;
-  if (size > wanted || !parse_moment(text, size, &parts)) return NULL;
+  if ((size > wanted && !store->low) || !parse_moment(text, size, &parts)) return NULL;
   memcpy(whole, text, size);
   int converts = store->kind == STORES_TIMESTAMP && store->members != Py_None;
   if (store->kind == STORES_TIMESTAMP && !converts) {
@@ -182,6 +188,7 @@ PyObject *stored_row(const Stores *stores, PyObject **fields, PyObject *constant
     int place = stores->places[i];
     PyTuple_SetItem(row, i, Py_NewRef(place < 0 ? PyTuple_GetItem(constants, i) : fields[place]));
   }
+  if (row != NULL) PyObject_GC_UnTrack(row); /* it has only plain values */
   return row;
 }
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from types import ModuleType
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -33,6 +33,7 @@ CHARACTERS_MIN: Final = 1_000
 INLINE_CHARACTERS_MAX: Final = 4_096
 _STATEMENT_CONSTANTS: Final = frozenset({"now", "utc_now", "timestamp"})
 """The session values that are constant for all rows of a statement."""
+_KEPT_BYTES_MAX: Final = 1 << 20
 _FRAME_CHARACTERS_MAX: Final = 65_536
 
 
@@ -86,11 +87,9 @@ def _planned(session: State, library: ModuleType, text: str, head: str, row: str
         return None
     stores = library.Stores(stored.stores, stored.places)
 
-    def pieces(constants: tuple[object, ...] | None) -> Iterator[Piece]:
+    def read(constants: tuple[object, ...] | None) -> Iterator[Piece]:
         at = start
         while at >= 0:
-            if (reason := session.watch.stop_reason()) is not None:
-                raise reason
             found = library.read_values(stores, constants, data, at, quoting, PIECE_ROWS)
             if found is None:
                 raise NotSeparable
@@ -99,12 +98,26 @@ def _planned(session: State, library: ModuleType, text: str, head: str, row: str
 
     values = LeftoverValues(session, frame, plan, template.literals, stored.computed)
     has_gaps = bool(stored.computed)
-    for _, leftovers in pieces(None):
+    # A short statement is parsed once. A long one is only checked here, so that its rows are never all in memory.
+    expected = tuple([make((), session.supply) for make in stored.constants]) if len(data) <= _KEPT_BYTES_MAX else None
+    kept = [list(read(expected))] if expected is not None else []
+
+    def pieces(constants: tuple[object, ...]) -> Iterator[Piece]:
+        return _stoppable(session, kept.pop() if kept and constants == expected else read(constants))
+
+    for _, leftovers in _stoppable(session, kept[0] if kept else read(None)):
         for left in dict.fromkeys(leftovers):
             values.prepare(left)
             has_gaps = has_gaps or bool(left)
     rows = BulkRows(count, pieces, stored.constants, values.fill, template.literals, has_gaps)
     return BulkInsert((frame.around(row) or template).digest, template, plan, rows)
+
+
+def _stoppable(session: State, pieces: Iterable[Piece]) -> Iterator[Piece]:
+    for piece in pieces:
+        if (reason := session.watch.stop_reason()) is not None:
+            raise reason
+        yield piece
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,10 +145,10 @@ def stored_fields(
     row = plan.rows[0] if len(plan.rows) == 1 else None
     if row is None or not row.nodes or plan.requirements.hashes or row.values is None and not leftovers:
         return None
-    time_zone = str(session.variables.values["time_zone"])
+    settings = [str(session.variables.values[name]) for name in ("time_zone", "sql_mode")]
     stores: list[PlainStore] = []
     for column in named:
-        store = plain_store(column, time_zone) or (null_store(column) if leftovers and not column.secret else None)
+        store = plain_store(column, *settings) or (null_store(column) if leftovers and not column.secret else None)
         if store is None:
             return None
         stores.append(store if utf8 else (*store[:3], 0, *store[4:]))

@@ -41,11 +41,11 @@ UTF8_SETS: Final = frozenset({"utf8mb4", "utf8mb3"})
 _MEMBERS_MAX: Final = 64
 
 
-def plain_store(column: Column, time_zone: str) -> PlainStore | None:
-    """Return the descriptor for a column's plain values; None if it has none.  `time_zone` is the session's."""
+def plain_store(column: Column, time_zone: str, sql_mode: str) -> PlainStore | None:
+    """Return the descriptor for a column's plain values; None if it has none.  The settings are the session's."""
     if column.secret or column.declared or column.generated:
         return None
-    found = _store(column.sql_type, time_zone)
+    found = _store(column.sql_type, time_zone, int("TIME_ROUND_FRACTIONAL" not in sql_mode))
     if found is None:
         return None
     kind, scale, reach, low, high, members = found
@@ -60,7 +60,7 @@ def null_store(column: Column) -> PlainStore:
 _Found = tuple[int, int, int, int, int, Members]
 
 
-def _store(sql_type: SqlType, time_zone: str) -> _Found | None:
+def _store(sql_type: SqlType, time_zone: str, cuts_fractions: int) -> _Found | None:
     kind = sql_type.kind
     if kind in INTEGERS:
         low, high = integer_range(sql_type)
@@ -79,9 +79,9 @@ def _store(sql_type: SqlType, time_zone: str) -> _Found | None:
     if kind is Kind.DATE:
         return _DATE, 0, 0, 0, 0, None
     if kind is Kind.DATETIME:
-        return _DATETIME, sql_type.scale, 0, 0, 0, None
+        return _DATETIME, sql_type.scale, 0, cuts_fractions, 0, None
     if kind is Kind.TIMESTAMP:
-        return _TIMESTAMP, sql_type.scale, 0, 0, 0, None if is_utc(time_zone) else partial(plain_utc, time_zone)
+        return _TIMESTAMP, sql_type.scale, 0, cuts_fractions, 0, None if is_utc(time_zone) else partial(plain_utc, time_zone)
     return _strings(sql_type)
 
 

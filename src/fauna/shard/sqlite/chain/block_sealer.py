@@ -241,31 +241,41 @@ def pack_parts(
 ) -> None:
     """Add changes to the frontier, and `put` them in numbered parts of a size that readers accept, starting with `part`."""
     parts: list[bytes] = []
-    few: list[bytes] = []  # changes not yet in `parts`
-    size = of_few = 0
-    for change in changes:
-        length = len(change)
-        size += length
-        if length < _AT_ONCE_BYTES:
-            few.append(change)
-            of_few += length
-            if of_few < _AT_ONCE_BYTES:
-                continue
-        if few:
-            parts.append(add_changes(frontier, few))
-            few, of_few = [], 0
-        if length >= _AT_ONCE_BYTES:
+    size = 0
+    for run in _runs(changes):
+        if len(run[0]) < _AT_ONCE_BYTES:
+            parts.append(add_changes(frontier, run))
+        else:
             leaf = sha256(b"\x00")
-            leaf.update(change)  # hashed in place, without the interpreter lock
+            leaf.update(run[0])  # hashed in place, without the interpreter lock
             frontier.add(leaf.digest())
-            parts.append(varint(length))
-            parts.append(change)
+            parts += varint(len(run[0])), run[0]
+        size += sum(map(len, run))
+        run.clear()  # keep at most one copy of a large change besides the engine's
         if size >= PART_BYTES:
-            del change  # keep at most one copy of a large change besides the engine's
             put(part, packer.pack(parts))
             size = 0
             part += 1
-    if few:
-        parts.append(add_changes(frontier, few))
     if parts:
         put(part, packer.pack(parts))
+
+
+def _runs(changes: Iterable[bytes]) -> Iterator[list[bytes]]:
+    """Yield the changes in new lists: a large one alone, and small ones about `_AT_ONCE_BYTES` at a time."""
+    if isinstance(changes, list) and (count := _AT_ONCE_BYTES // (max(map(len, changes), default=0) + 1)) > 1:
+        yield from (changes[at : at + count] for at in range(0, len(changes), count))
+        return
+    run: list[bytes] = []
+    size = 0
+    for change in changes:
+        if run and len(change) >= _AT_ONCE_BYTES:
+            yield run
+            run = []
+        run.append(change)
+        size += len(change)
+        del change
+        if size >= _AT_ONCE_BYTES:
+            yield run
+            run, size = [], 0
+    if run:
+        yield run
