@@ -55,7 +55,8 @@ class PreparedStatement:
             self.last_plan, (self.last_scope, self.last_types) = template.latest
         # The plans of a statement that reads past states.
         self.past_plans: BoundedCache[tuple[int, tuple[SqlType, ...]], list[CachedPlan]] = BoundedCache(PLANS_MAX)
-        # The forms of a bulk statement, by the parameters that are absent; with none, the statement inside SET STATEMENT.
+        # The forms of a bulk statement, by the parameters that are absent; with none, the statement inside SET STATEMENT,
+        # or the first row of a multi-row INSERT.
         self.variants: BoundedCache[frozenset[tuple[int, Absent]], PreparedStatement] = BoundedCache(VARIANTS_MAX)
 
     def like(self, statement: ast.Statement) -> PreparedStatement:

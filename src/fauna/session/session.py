@@ -568,6 +568,8 @@ class Session(State):
     ) -> Result:
         """Plan a prepared statement, or take its cached plan, and run it."""
         types = tuple([sql_type for sql_type, _ in params])
+        if len(types) >= bulk.SPLIT_ROWS_MIN and (split := bulk.split_rows(statement, params, types)) is not None:
+            return self._guarded(lambda: bulk.run(self, *split), first)
         args = [value for _, value in params]
         return self._guarded(lambda: run_plans.run(self, self.plan_prepared(statement, types, args), args, forms), first)
 

@@ -167,6 +167,21 @@ def test_execute_many_stores_what_a_loop_would(db: database.Database) -> None:
     assert [row[0] for row in db.query("SELECT v FROM looped ORDER BY id")] == [1, 0, 0, 3]
 
 
+def test_many_rows_of_changing_types(db: database.Database) -> None:
+    db.execute("CREATE TABLE mixed (id INT AUTO_INCREMENT PRIMARY KEY, n DECIMAL(6,2), s VARCHAR(5))")
+    dice, stored = random.Random(1), []
+    for _ in range(3):
+        rows = [(dice.choice([None, 7, Decimal("0.5"), 1.25]), dice.choice([None, "a", 12])) for _ in range(40)]
+        result = db.query(
+            "INSERT INTO mixed (n, s) VALUES " + ", ".join(["(?, ?)"] * 40), [value for row in rows for value in row]
+        )
+        assert (result.rowcount, result.lastrowid) == (40, len(stored) + 1)
+        stored += [(n, s and str(s)) for n, s in rows]
+    with pytest.raises(Error, match="1406.* at row 41"):
+        db.execute_many("INSERT INTO mixed (n, s) VALUES (?, ?)", [*rows, (1, "too long")])
+    assert db.query("SELECT n, s FROM mixed ORDER BY id") == stored
+
+
 def test_a_syntax_error_with_parameters_is_listed(db: database.Database) -> None:
     with pytest.raises(Error):
         db.query("SELEC ?", (1,))

@@ -25,15 +25,39 @@ from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan
 from fauna.result import Result
 from fauna.session import locking_reads, run_plans
 from fauna.session.arguments import Absent, BulkRow
+from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.privileges.check import must_hold_all
 from fauna.session.statements.set import holding
 from fauna.sqltypes import CHARS, Kind, MustMove, SqlType, Stored
 
 if TYPE_CHECKING:
-    from fauna.session.prepared_statement import PreparedStatement
     from fauna.session.state import State
 
 Args = Sequence[Stored]
+SPLIT_ROWS_MIN: Final = 32
+
+
+def split_rows(
+    statement: PreparedStatement, params: Sequence[tuple[SqlType, Stored]], types: tuple[SqlType, ...]
+) -> tuple[PreparedStatement, list[BulkRow]] | None:
+    """Return the arguments of `run` for a long INSERT of bare parameters whose types differ between its rows; otherwise None.
+
+    A plan for the whole statement would serve only this pattern of NULLs and types, which hardly ever occurs again.
+    """
+    tree = statement.statement
+    if not isinstance(tree, ast.Insert) or len(tree.rows) < SPLIT_ROWS_MIN or tree.on_duplicate or tree.returning:
+        return None
+    width = len(tree.rows[0])
+    if len(types) != width * len(tree.rows) or types[width:] == types[:-width]:
+        return None
+    one_row = statement.variants.get(frozenset())
+    if one_row is None:
+        places = [item.index if type(item) is ast.Marker else -1 for row in tree.rows if len(row) == width for item in row]
+        if places != list(range(len(types))):
+            return None
+        one_row = PreparedStatement(statement.statement_id, statement.text, replace(tree, rows=tree.rows[:1]), width)
+        statement.variants.put(frozenset(), one_row)
+    return one_row, [params[at : at + width] for at in range(0, len(params), width)]
 
 
 def run(session: State, statement: PreparedStatement, rows: Sequence[BulkRow]) -> Result:

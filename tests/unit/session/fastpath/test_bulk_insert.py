@@ -23,7 +23,7 @@ COLUMNS: Final = {
     "a": ("TINYINT", ("0", "-128", "127", "128", "'12'", "' 3'", "NULL", "1.5")),
     "b": ("BIGINT UNSIGNED", ("0", "9223372036854775807", "9223372036854775808", "-1", "'7'")),
     "c": ("DECIMAL(8,3)", ("1", "-12.5", "99999.999", "100000", "1.2345", "'3.25'", "0.000", "-0.0")),
-    "d": ("DOUBLE", ("1", "-2.5", "0.1", "1e10", "2.5e-7", "-0.0", "123456789.123456789", "'1.75'", "''")),
+    "d": ("DOUBLE", ("1", "-2.5", "0.1", "1e10", "2.5e-7", "-0.0", "123456789.123456789", "'1.75'", "''", "-9007199.254741", "0.0000000000003")),
     "e": ("FLOAT", ("0.1", "-3", "16777217", "1e30", "3.4028235e38")),
     "f": ("VARCHAR(6)", ("'abcdef'", "'äöüßéñ'", "'ab'  ", "'abc   '", "'abcdefg'", "'😀'", r"'a\'b'", "'a''b'", r"'\\\n\0'", "5")),
     "g": ("CHAR(4)", ("'ab  '", "'abcd    '", "''", "'x'", r"'\%'")),
@@ -32,8 +32,8 @@ COLUMNS: Final = {
     "j": ("VARBINARY(5)", ("'abc'", "'é'", "x'4142'", "'abcdef'")),
     "k": ("BINARY(3)", ("'abc'", "'a'")),
     "l": ("DATE", ("'2024-02-29'", "'2023-02-29'", "'0000-00-00'", "'2024-1-5'", "20240105")),
-    "m": ("DATETIME(3)", ("'2024-05-06 07:08:09'", "'2024-05-06 07:08:09.12'", "'2024-05-06'", "'2024-05-06 24:00:00'")),
-    "n": ("TIMESTAMP NULL", ("'2024-05-06 07:08:09'", "'1969-05-06 07:08:09'", "'2039-01-01 00:00:00'", "'2024-03-31 02:30:00'")),
+    "m": ("DATETIME(3)", ("'2024-05-06 07:08:09'", "'2024-05-06 07:08:09.12'", "'2024-05-06'", "'2024-05-06 24:00:00'", "'2024-12-31 23:59:59.99991'")),
+    "n": ("TIMESTAMP NULL", ("'2024-05-06 07:08:09'", "'1969-05-06 07:08:09'", "'2039-01-01 00:00:00'", "'2024-03-31 02:30:00'", "'2024-05-06 07:08:09.7'")),
     "o": ("ENUM('a','B','c d')", ("'a'", "'b'", "'c d '", "2", "'x'")),
     "p": ("SET('a','b','c')", ("'a'", "''", "'a,c'", "'b,a'", "5")),
     "q": ("INT NOT NULL DEFAULT 3", ("5", "NULL", "2147483648", "DEFAULT")),
@@ -111,7 +111,7 @@ def statement(chosen: random.Random) -> str:
     return f"INSERT INTO t ({', '.join(names)}) VALUES {space.join(lines)}".ljust(1200)
 
 
-@pytest.mark.parametrize("mode", ["", "STRICT_TRANS_TABLES,NO_ZERO_DATE", "NO_BACKSLASH_ESCAPES,ANSI_QUOTES"])
+@pytest.mark.parametrize("mode", ["", "STRICT_TRANS_TABLES,NO_ZERO_DATE", "NO_BACKSLASH_ESCAPES,ANSI_QUOTES,TIME_ROUND_FRACTIONAL"])
 def test_same_as_in_python(session: Session, plain: list[int], mode: str) -> None:
     chosen = random.Random(mode)
     columns = ", ".join(f"{name} {declared}" for name, (declared, _) in COLUMNS.items())
