@@ -19,7 +19,7 @@ from fauna.link.sql_text import name_parts
 
 BATCH_ROWS: Final = 50_000  # converted to text at once
 BATCH_BYTES: Final = 16 << 20
-STATEMENT_BYTES: Final = 1 << 18  # few enough rows to stay in the processor's cache
+STATEMENT_BYTES: Final = 1 << 20  # far below max_allowed_packet
 _AT_ROW: Final = re.compile(r"(?<= at row )\d+$")
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from types import ModuleType
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -33,7 +33,6 @@ CHARACTERS_MIN: Final = 1_000
 INLINE_CHARACTERS_MAX: Final = 4_096
 _STATEMENT_CONSTANTS: Final = frozenset({"now", "utc_now", "timestamp"})
 """The session values that are constant for all rows of a statement."""
-_KEPT_BYTES_MAX: Final = 1 << 20
 _FRAME_CHARACTERS_MAX: Final = 65_536
 
 
@@ -87,9 +86,11 @@ def _planned(session: State, library: ModuleType, text: str, head: str, row: str
         return None
     stores = library.Stores(stored.stores, stored.places)
 
-    def read(constants: tuple[object, ...] | None) -> Iterator[Piece]:
+    def pieces(constants: tuple[object, ...] | None) -> Iterator[Piece]:
         at = start
         while at >= 0:
+            if (reason := session.watch.stop_reason()) is not None:
+                raise reason
             found = library.read_values(stores, constants, data, at, quoting, PIECE_ROWS)
             if found is None:
                 raise NotSeparable
@@ -98,26 +99,12 @@ def _planned(session: State, library: ModuleType, text: str, head: str, row: str
 
     values = LeftoverValues(session, frame, plan, template.literals, stored.computed)
     has_gaps = bool(stored.computed)
-    # A short statement is parsed once. A long one is only checked here, so that its rows are never all in memory.
-    expected = tuple([make((), session.supply) for make in stored.constants]) if len(data) <= _KEPT_BYTES_MAX else None
-    kept = [list(read(expected))] if expected is not None else []
-
-    def pieces(constants: tuple[object, ...]) -> Iterator[Piece]:
-        return _stoppable(session, kept.pop() if kept and constants == expected else read(constants))
-
-    for _, leftovers in _stoppable(session, kept[0] if kept else read(None)):
+    for _, leftovers in pieces(None):
         for left in dict.fromkeys(leftovers):
             values.prepare(left)
             has_gaps = has_gaps or bool(left)
     rows = BulkRows(count, pieces, stored.constants, values.fill, template.literals, has_gaps)
     return BulkInsert((frame.around(row) or template).digest, template, plan, rows)
-
-
-def _stoppable(session: State, pieces: Iterable[Piece]) -> Iterator[Piece]:
-    for piece in pieces:
-        if (reason := session.watch.stop_reason()) is not None:
-            raise reason
-        yield piece
 
 
 @dataclass(frozen=True, slots=True)
