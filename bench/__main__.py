@@ -16,7 +16,7 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
 import bench  # noqa: E402
-from bench import embedded, frames, many_rows, page, sysbench  # noqa: E402
+from bench import embedded, frames, many_rows, page, processes, sysbench  # noqa: E402
 from bench.applications import __main__ as applications  # noqa: E402
 from bench.figures import BINLOG_OPTIONS, CHAIN, MARIADB, SYSBENCH, WITH_BINLOG, Figure, growth, table  # noqa: E402
 from tests.harness import NotAvailable, Server, faunadb, mariadb  # noqa: E402
@@ -63,6 +63,10 @@ def _frames(plan: Plan) -> list[Figure]:
     return [_told(frames.measure(min(FRAME_ROWS, max(plan.sizes)), plan.rounds))]
 
 
+def _processes(plan: Plan) -> list[Figure]:
+    return list(map(_told, processes.measure(plan.rounds, plan.seconds)))
+
+
 def _chain(plan: Plan) -> list[Figure]:
     rows = min(SMALL_ROWS, *plan.sizes)
     with faunadb.start("--chain", "off") as without, faunadb.start("--chain", "on") as with_chain:
@@ -88,7 +92,7 @@ def _applications(plan: Plan) -> list[Figure]:
 PARTS: dict[str, Callable[[Plan], list[Figure]]] = {
     "sysbench": partial(_sysbench, MARIADB, (), SYSBENCH),
     "binlog": partial(_sysbench, WITH_BINLOG, BINLOG_OPTIONS, ("read_write", "write_only")),
-    "embedded": _embedded, "frames": _frames, "chain": _chain, "applications": _applications,
+    "embedded": _embedded, "frames": _frames, "processes": _processes, "chain": _chain, "applications": _applications,
     "many_rows": partial(_many_rows, many_rows.writing), "scans": partial(_many_rows, many_rows.reading),
 }  # fmt: skip
 

@@ -14,6 +14,8 @@ SYSBENCH: Final = ("point_select", "read_only", "read_write", "write_only")
 POINT: Final = "point SELECT in the program"
 INSERT: Final = "INSERT in the program"
 FRAME: Final = "db.insert of a pandas frame"
+FOUR_INSERTS: Final = "INSERT from four processes"
+FOUR_TRANSFERS: Final = "BEGIN, UPDATE, INSERT, COMMIT from four processes"
 TWO_SHARDS: Final = "a transaction on two shards"
 CHAIN: Final = "write_only with the chain"
 LOAD: Final = "load"
@@ -27,6 +29,7 @@ ADD_INDEX: Final = "ADD INDEX on text"
 TARGETS: Final = {
     **dict(zip(SYSBENCH, ("speed ≥ 1.3", "speed ≥ 1", "speed ≥ 0.8", "speed ≥ 0.7"), strict=True)),
     POINT: "speed ≥ 0.6", INSERT: "speed ≥ 0.7", FRAME: "time ≤ 1", TWO_SHARDS: "time ≤ 2.5", CHAIN: "speed ≥ 0.9",
+    FOUR_INSERTS: "speed ≥ 1", FOUR_TRANSFERS: "speed ≥ 1",
     LOAD: "time ≤ 2", LOAD_DATA: "time ≤ 2", RESTORE: "time ≤ 2", SCAN: "time ≤ 1.5", ORDERED: "time ≤ 1.2",
     ADD_INDEX: "time ≤ 2",
 }  # fmt: skip

@@ -263,6 +263,9 @@ class Database(_Queries):
     async def verify(self, table: str | None = None) -> Rows:
         return await self._worker.run(self._blocking.verify, table)
 
+    async def connection_options(self) -> dict[str, Any]:
+        return await self._worker.run(self._blocking.connection_options)
+
     async def ping(self) -> None:
         await self._worker.run(self._blocking.ping)
 

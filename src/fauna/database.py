@@ -37,7 +37,7 @@ from fauna.client.queries import Query, plain_query
 from fauna.client.retries import retry
 from fauna.client.session_setup import SessionSetup
 from fauna.client.transaction_guard import TransactionGuard
-from fauna.link.address import address_of, flag, options_of, refuse
+from fauna.link.address import address_of, flag, options_of, refuse, typed
 from fauna.link.exceptions import (
     DatabaseError,
     DataError,
@@ -152,10 +152,13 @@ def _open_embedded(path: str | Path, database: str | None, settings: Settings | 
     key = {name: options.pop(name, None) for name in KEYS}
     if settings is not None and any(value is not None for value in key.values()):
         raise InterfaceError(0, "when settings= is used, the encryption key must be given in the settings")
+    timeout_s = options.pop("connect_timeout", None)
     refuse(options)
     for name, value in flags.items():
         if value not in (0, 1):
             raise InterfaceError(0, f"{name}= must be true or false, not {value!r}")
+    if timeout_s is not None:
+        flags["connect_timeout"] = address_of(None, {"connect_timeout": typed("connect_timeout", timeout_s)}).connect_timeout
     return embedded_link.open_link(Path(path), database, settings or with_key(Path(path), key), **flags)
 
 
@@ -506,7 +509,7 @@ class Database(_Queries):
         """Register a Python function that SQL can call in an embedded database: SELECT name(column) FROM …
 
         The types come from its annotations, or from `arguments` and `returns`, as Python types or SQL text ("DECIMAL(10,2)").
-        All connections to the directory can use it while the directory is open in this process. Pass None to remove it.
+        All connections of this process to the directory can use it, until the last one closes. Pass None to remove it.
         """
         create = getattr(self._link, "create_function", None)
         if create is None:
@@ -514,6 +517,13 @@ class Database(_Queries):
         create(name, function, arguments, returns)
 
     # ── the connection ─────────────────────────────────────────────────────────────────────────────────────────
+
+    def connection_options(self) -> dict[str, Any]:
+        """Return the arguments with which a MySQL driver reaches this database: `pymysql.connect(**db.connection_options())`.
+
+        An embedded database answers on a Unix socket while a connection like this one is open.
+        """
+        return self._link.connection_options()
 
     def ping(self) -> None:
         """Raise an error if the server does not respond."""

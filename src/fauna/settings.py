@@ -83,6 +83,7 @@ class Settings:
     )
     host: str = _setting("127.0.0.1", "address", "address to listen on; anything but loopback requires TLS")
     port: int = _setting(3306, "port", "port for the MySQL protocol; 0 picks a free one", low=0, high=65_535, variable="port")
+    socket: str = _setting("", "file", "Unix socket on which to serve the MySQL protocol too", variable="socket")
     http: bool = _setting(True, "on/off", "serve HTTPS on http_port in addition to the MySQL protocol")
     http_port: int = _setting(8443, "port", "port for HTTPS; 0 picks a free one", low=0, high=65_535)
     advertise_address: str = _setting(

@@ -13,6 +13,7 @@ from pathlib import Path
 from fauna.web.static_files import DIRECTORY
 from tests.api.client import Client, Console
 from tests.harness import Server, faunadb
+from tests.harness.program import Program
 
 
 def test_the_link_works_once_and_only_on_loopback_names(tmp_path: Path) -> None:
@@ -47,14 +48,16 @@ def test_the_demo_has_a_past_with_several_authors() -> None:
         assert {row[0] for row in owner.rows("CALL fauna.verify()")} == {"ok"}
 
 
-def test_a_directory_in_use_and_a_wrong_password_end_with_one_line(server: Server) -> None:
-    for arguments, advice in (
-        (["--data", str(server.directory)], "faunadb console --uri"),
-        (["--uri", f"mysql://nobody:wrong@127.0.0.1:{server.port}"], "1045"),
-    ):
-        command = [sys.executable, "-m", "fauna", "console", "--no-browser", *arguments]
-        done = subprocess.run(command, capture_output=True, text=True, env=faunadb.environment(), timeout=60, check=False)
-        assert (done.returncode, done.stdout, done.stderr.count("\n")) == (1, "", 1) and advice in done.stderr
+def test_a_directory_in_use_is_joined(tmp_path: Path) -> None:
+    with Program(tmp_path) as program, Console("console", "--data", str(tmp_path)) as console:
+        program.run("db.execute('CREATE TABLE t SELECT 7 AS n')")
+        assert console.client.logged_in(token=console.token).rows("SELECT n FROM d.t") == [["7"]]
+
+
+def test_a_wrong_password_ends_with_one_line(server: Server) -> None:
+    command = [sys.executable, "-m", "fauna", "console", "--no-browser", "--uri", f"mysql://nobody:wrong@127.0.0.1:{server.port}"]
+    done = subprocess.run(command, capture_output=True, text=True, env=faunadb.environment(), timeout=60, check=False)
+    assert (done.returncode, done.stdout, done.stderr.count("\n")) == (1, "", 1) and "1045" in done.stderr
 
 
 def test_static_files_have_a_strict_policy_and_are_cacheable(server: Server) -> None:

@@ -153,7 +153,7 @@ def test_a_shard_or_an_element_that_the_manifest_lacks(backup: Path, tmp_path: P
 def test_a_later_copy_makes_up_for_missing_files(tmp_path: Path) -> None:
     data, target = tmp_path / "data", tmp_path / "backup"
     with database.connect(path=data, database="shop") as db:
-        source = db._link._session.instance.backups.source
+        source = db._link._place.session.instance.backups.source
         db.execute("CREATE TABLE t (id INT PRIMARY KEY)")
         first = take(source, target).taken
         db.execute("INSERT INTO t VALUES (1)")

@@ -101,7 +101,7 @@ def test_the_chain_goes_on_from_there(tmp_path: Path, shards: int) -> None:
     try:
         db.execute("CREATE TABLE later (id INT AUTO_INCREMENT PRIMARY KEY)")
         db.execute("INSERT INTO later VALUES (), (), ()")
-        node = db._link._session.instance  # type: ignore[attr-defined]
+        node = db._link._place.session.instance  # type: ignore[attr-defined]
         take(node.backups.source, source)
         expected = content_of(node)
     finally:

@@ -64,8 +64,8 @@ def test_a_running_server(server: Server, tmp_path: Path) -> None:
     assert done.returncode == 1 and "a passphrase is required" in done.stderr and done.stderr.count("\n") == 1
     done = faunadb_command("backup", str(tmp_path / "data" / "here"), server=server)
     assert done.returncode == 1 and "is in the data directory" in done.stderr
-    done = faunadb_command("backup", str(target), "--data", str(tmp_path / "data"))
-    assert done.returncode == 1 and "in use by process" in done.stderr
+    done = faunadb_command("backup", str(tmp_path / "fourth"), "--data", str(tmp_path / "data"))
+    assert done.returncode == 0 and "backup 1" in done.stdout
     done = faunadb_command("backup", "verify", str(target), "--json", FAUNADB_BACKUP_PASSPHRASE="open sesame")
     assert done.returncode == 0 and json.loads(done.stdout)["ok"] is True
     done = faunadb_command("backup", "verify", str(target), FAUNADB_BACKUP_PASSPHRASE="open")

@@ -86,7 +86,7 @@ class Workload:
 
     @property
     def instance(self) -> Instance:
-        node: Instance = self.db._link._session.instance  # type: ignore[attr-defined]
+        node: Instance = self.db._link._place.session.instance  # type: ignore[attr-defined]
         return node
 
     @contextlib.contextmanager

@@ -86,10 +86,12 @@ def test_parallel_tests(run: Run, tmp_path: Path) -> None:
 
 
 @embedded
-def test_what_a_second_process_is_told(run: Run, tmp_path: Path) -> None:
-    with database.connect(path=tmp_path / "data"):
-        refused = run("manage.py", "migrate")
-    assert f"faunadb serve --data {tmp_path}/data " in refused.stderr.splitlines()[-1]
+def test_a_second_process_joins(run: Run, tmp_path: Path) -> None:
+    with database.connect(path=tmp_path / "data", database="main") as db:
+        done = run(
+            "manage.py", "shell", "-c", "from django.db import connection as c; c.cursor().execute('CREATE TABLE t (n INT)')"
+        )
+        assert db.query("SHOW TABLES") == [("t",)], done.stderr
 
 
 @embedded

@@ -16,12 +16,15 @@ import time
 import urllib.error
 import urllib.request
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from fauna import database as sdk
+from tests.extent import extent
 from tests.harness import free_port
 
 GUIDE = (Path(__file__).parents[2] / "docs" / "guide" / "web-application.md").read_text("utf-8")
@@ -70,10 +73,10 @@ def done(here: Path, line: str) -> str:
 
 
 @contextmanager
-def running(here: Path, line: str, port: int, **environment: str) -> Iterator[None]:
+def running(here: Path, line: str, port: int, **environment: str) -> Iterator[subprocess.Popen[str]]:
     process = begin(here, line, port, **environment)
     try:
-        yield
+        yield process
     finally:
         os.killpg(process.pid, signal.SIGTERM)
         with suppress(subprocess.TimeoutExpired):
@@ -92,8 +95,8 @@ def ask(port: int, path: str, data: Any = None) -> Any:
                 return json.loads(text) if "json" in answer.headers["Content-Type"] else text
         except urllib.error.HTTPError:
             raise
-        except OSError:
-            if time.monotonic() > deadline:
+        except urllib.error.URLError as problem:
+            if not isinstance(problem.reason, ConnectionRefusedError) or time.monotonic() > deadline:
                 raise
             time.sleep(0.1)
 
@@ -112,26 +115,21 @@ def test_flask(here: Path) -> None:
     pytest.importorskip("flask")
     pytest.importorskip("gunicorn")
     port = free_port()
-    with running(here, command("flask"), port):
+    done(here, command("flask --app flask_app create"))
+    with running(here, command("flask --app flask_app run"), port):
         assert ask(port, "/notes", {"text": "Grüße"}) == {"id": 1}
         assert ask(port, "/notes") == ["Grüße"]
     port = free_port()
-    with running(here, command("gunicorn --threads 8 flask_app"), port):
+    with running(here, command("gunicorn --workers 4 flask_app"), port):
         assert ask(port, "/notes", {"text": "second"}) == {"id": 2}
         assert ask(port, "/notes") == ["Grüße", "second"]
 
 
 @pytest.mark.long
-def test_several_processes(here: Path) -> None:
+def test_moving_to_a_server(here: Path) -> None:
     pytest.importorskip("flask")
     pytest.importorskip("gunicorn")
-    port = free_port()
-    with running(here, "gunicorn --workers 2 flask_app:app", port):
-        with suppress(OSError):  # of one worker; gunicorn may end when the other cannot begin
-            for _ in range(20):
-                with suppress(urllib.error.HTTPError):
-                    ask(port, "/notes")
-        assert told(here, f"faunadb serve --data {here}/data ")
+    done(here, command("flask --app flask_app create"))
     database, port = free_port(), free_port()
     with running(here, command("FAUNADB_ROOT_PASSWORD"), port, FAUNADB_PORT=str(database), FAUNADB_HTTP_PORT=str(free_port())):
         assert told(here, "ready for connections")
@@ -166,13 +164,63 @@ def test_django(here: Path) -> None:
     assert "Applying auth.0001_initial... OK" in done(here, command("python manage.py migrate"))
     assert "Found 0 test(s)" in done(here, command("python manage.py test") + " --verbosity 2")
     port = free_port()
-    with running(here, command("gunicorn --threads 8 shop"), port):
+    with running(here, command("gunicorn --workers 4 shop"), port):
         assert "Log in" in ask(port, "/admin/login/")
     database = free_port()
     with running(here, command("FAUNADB_ROOT_PASSWORD"), port, FAUNADB_PORT=str(database), FAUNADB_HTTP_PORT=str(free_port())):
         assert told(here, "ready for connections")
         settings.write_text(made + server.replace("3306", str(database)))
         assert "No migrations to apply" in done(here, command("python manage.py migrate"))
+
+
+VIEWS = """
+from django.contrib.auth.models import Group
+from django.db import transaction
+from django.http import JsonResponse
+
+@transaction.atomic
+def add(request, name):
+    Group.objects.create(name=name)
+    return JsonResponse({"found": Group.objects.filter(name=name).count()})
+
+urlpatterns.append(path("add/<name>", add))
+"""
+WORKER = "for n in range(3000): Group.objects.create(name=f'task {n}')"
+
+
+@pytest.mark.long
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("preload", ["", "--preload"])
+def test_django_through_restarts_of_its_workers(tmp_path: Path, preload: str) -> None:
+    pytest.importorskip("django")
+    pytest.importorskip("gunicorn")
+    here, port, requests = tmp_path, free_port(), extent(2_000, 20_000)
+    done(here, "django-admin startproject shop .")
+    added = {
+        "settings.py": next(text for name, text in FILES if name == "shop/settings.py"),
+        "urls.py": VIEWS,
+        "wsgi.py": "from django.contrib.auth.models import Group; Group.objects.count()" * bool(preload),
+    }
+    for name, text in added.items():
+        with (here / "shop" / name).open("a") as file:
+            file.write(text)
+    done(here, "python manage.py migrate")
+    beside = ["python manage.py migrate", f'python manage.py shell -c "{WORKER}"', "faunadb backup copy --data data"]
+    with (
+        running(here, f"gunicorn -w 4 --max-requests 50 {preload} shop.wsgi", port) as gunicorn,
+        ThreadPoolExecutor(8) as threads,
+    ):
+        answers = []
+        for number in range(requests):
+            if number == requests // 2:
+                threads.submit(gunicorn.send_signal, signal.SIGHUP)
+            if number % (requests // 4) == requests // 8 and beside:
+                answers.append(threads.submit(lambda line: done(here, line) and {"found": 1}, beside.pop()))
+            answers.append(threads.submit(ask, port, f"/add/{number}"))
+        assert all(answer.result() == {"found": 1} for answer in answers)
+    with sdk.connect(path=here / "data", database="main") as db:
+        assert db.query("SELECT COUNT(*) FROM auth_group").scalar() == requests + 3000
+    assert "Traceback" not in done(here, "faunadb verify --data data")
 
 
 def test_the_fixtures(here: Path) -> None:

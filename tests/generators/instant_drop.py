@@ -150,7 +150,7 @@ class Comparison:
     def check_chain(self) -> None:
         ours, theirs = Mirror(), Mirror()
         for mirror, connection in ((ours, self.instant), (theirs, self.rebuilding)):
-            with closing(connection._link._session.instance.chain.changes.open("start")) as reader:
+            with closing(connection._link._place.session.instance.chain.changes.open("start")) as reader:
                 while reader.is_behind:
                     for event in reader.fetch(100):
                         mirror.apply(json.loads(event.json))

@@ -83,7 +83,7 @@ class Life:
 
     def open(self) -> None:
         self.db = database.connect(path=self.data, database="life", settings=Settings(data=self.data, shards=self.shards))
-        self.node: Instance = self.db._link._session.instance
+        self.node: Instance = self.db._link._place.session.instance
 
     def run(self, steps: int) -> None:
         weights = {

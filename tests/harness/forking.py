@@ -26,7 +26,7 @@ from typing import Any
 from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[2]
-MODULES = ("fauna", "tests.router.query_node", "tests.backup.killed")
+MODULES = ("fauna", "tests.router.query_node", "tests.backup.killed", "tests.harness.program")
 _READ_AFTER_IMPORT = ("FAUNADB_", "PYTEST_", "MYSQL_", "PYTHONUNBUFFERED", "PYTHONPATH")
 _PR_SET_PDEATHSIG = 1
 _PR_SET_CHILD_SUBREAPER = 36

@@ -478,7 +478,7 @@ def test_a_source_that_becomes_a_replica_without_logging_stops_the_ledger(pair: 
             run(pair.source, "STOP SLAVE; RESET SLAVE ALL")
     run(pair.source, "SET sql_log_bin = 0; CREATE TABLE replicated (n INT)")
     pair.ledger.stop()
-    shutil.copytree(pair.ledger.directory, tmp_path / "copy")
+    shutil.copytree(pair.ledger.directory, tmp_path / "copy", ignore=shutil.ignore_patterns("*.sock"))
     with faunadb.start("--promote", data=tmp_path / "copy") as server:
         assert server.query("SHOW TABLES FROM d") == () and "may differ" in "".join(server.output)
     pair.ledger.restart()

@@ -104,7 +104,7 @@ def test_prepared_general_path_then_fast_path(wire, text):
 
 def test_bulk_execution(embedded):
     db, log = embedded
-    session = db._link._statements._session
+    session = db._link._place.session
     session.execute_bulk(session.prepare(INSERT).statement_id, [[bind(1)], [bind(2)]], inline=False)
     assert log.take() == [Seen(INSERT)]
 

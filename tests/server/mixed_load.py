@@ -43,7 +43,7 @@ class Load:
     def instance(self) -> Instance:
         link = self.database._link
         assert isinstance(link, embedded_link.EmbeddedLink)
-        node: Instance = link._session.instance
+        node: Instance = link._place.session.instance
         return node
 
     def close(self) -> None:

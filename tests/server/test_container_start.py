@@ -20,9 +20,9 @@ from fauna import background
 from fauna.access.server_keys import CERTIFICATE_FILE, KEY_FILE, load_keys
 from fauna.cluster.certificates import make_authority, make_certificate
 from fauna.server.initial_sql import FileMark, InitialSql, scripts_in
-from fauna.server.standalone import Backend
 from fauna.session.instance.instance import Instance
 from fauna.settings import SettingsError, load
+from fauna.wire.instance_backend import InstanceBackend
 from tests.harness import faunadb
 from tests.harness.server import free_port
 
@@ -170,7 +170,7 @@ def test_a_stop_around_the_last_statement_undoes_the_initial_sql(tmp_path: Path,
         instance.accounts.set_password("root", "%", "secret")
 
         def open_session(client):
-            session = Backend(instance).open_session(client)
+            session = InstanceBackend(instance).open_session(client)
 
             def execute(text, inline):
                 if "SLEEP" in text:

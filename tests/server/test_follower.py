@@ -475,7 +475,7 @@ def _other_database(tmp_path: Path) -> Path:
 
 def _fork(source: Server, tmp_path: Path) -> Server:
     source.stop()
-    shutil.copytree(source.directory, tmp_path / "fork")
+    shutil.copytree(source.directory, tmp_path / "fork", ignore=shutil.ignore_patterns("*.sock"))
     source.restart()
     return faunadb.start(data=tmp_path / "fork")
 

@@ -15,10 +15,10 @@ from fauna.coordinator.local import LocalCoordinator
 from fauna.errors import StartError, error
 from fauna.server.initial_sql import FileMark, InitialSql
 from fauna.server.initial_sql_mark import NAME, ClusterMark
-from fauna.server.standalone import Backend
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.settings import load
+from fauna.wire.instance_backend import InstanceBackend
 
 
 # A statement in initial SQL has the same effect as one that a client sends.
@@ -28,7 +28,7 @@ def stored_by(directory: Path, sql: str, second: str = "DO 1") -> list[str]:
     (script := directory / "a.sql").write_bytes(f"CREATE DATABASE d; USE d; CREATE TABLE t (v TEXT);\n{sql}".encode())
 
     def open_session(client):
-        session = Backend(instance).open_session(client)
+        session = InstanceBackend(instance).open_session(client)
 
         def execute(text, inline):
             result = session.execute(text, inline=inline)
@@ -91,7 +91,7 @@ class Nodes:
         (script := self.directory / f"{node}.sql").write_text(sql)
 
         def open_session(client):
-            session = Backend(self.instance).open_session(client)
+            session = InstanceBackend(self.instance).open_session(client)
 
             def execute(text, inline):
                 if "DO 0" in text:

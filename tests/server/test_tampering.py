@@ -347,7 +347,7 @@ def killed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     shard.sync()
     for number in range(LATE):
         load.database.execute(f"INSERT INTO late VALUES ({number})")
-    shutil.copytree(tmp_path / "data", tmp_path / "killed")
+    shutil.copytree(tmp_path / "data", tmp_path / "killed", ignore=shutil.ignore_patterns("*.sock"))
     load.close()
     assert_clean(verify(tmp_path / "killed", configure))
     return tmp_path / "killed"

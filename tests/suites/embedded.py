@@ -7,6 +7,7 @@ from types import TracebackType
 from typing import Any
 
 from fauna import database
+from tests.harness.program import Program
 
 
 class Embedded:
@@ -17,7 +18,6 @@ class Embedded:
         self.path = f"{self._directory.name}/data"
 
     def query(self, sql: str) -> None:
-        """Opened for this alone: only one process at a time can be in there."""
         with database.connect(path=self.path) as db:
             db.query(sql)
 
@@ -33,3 +33,22 @@ class Embedded:
 
     def __exit__(self, kind: type[BaseException] | None, problem: BaseException | None, trace: TracebackType | None) -> None:
         self._directory.cleanup()
+
+
+class Joined(Embedded):
+    """The same directories, open in another process all the time."""
+
+    name = "joined"
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._owner = Program(self.path)
+
+    def django(self, alias: str) -> dict[str, Any]:
+        path = f"{self.path}-test-{alias}"
+        self._owner.run(f"{alias} = database.connect(path={path!r})")
+        return super().django(alias) | {"TEST": {"NAME": path}}
+
+    def __exit__(self, kind: type[BaseException] | None, problem: BaseException | None, trace: TracebackType | None) -> None:
+        self._owner.__exit__()
+        super().__exit__(kind, problem, trace)

@@ -62,7 +62,7 @@ def django(server: Server | Embedded, *, only: str = "") -> Outcomes:
         report = Path(scratch) / "outcomes.json"
         command = [sys.executable, "runtests.py", "--settings=suite_settings", "--parallel=1", "--noinput", *DJANGO_TESTS]
         done = subprocess.run(
-            [*command, *(["-k", only] if only else [])], cwd=_source("django") / "tests", capture_output=True, text=True,
+            [*command, *(["-k", only] if only else []), *["--keepdb"] * (server.name == "joined")], cwd=_source("django") / "tests", capture_output=True, text=True,
             timeout=SUITE_TIMEOUT_S, check=False,
             env=os.environ | {
                 "SUITE_DATABASES": json.dumps(databases), "SUITE_OUTCOMES": str(report),

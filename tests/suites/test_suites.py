@@ -6,7 +6,7 @@ import pytest
 
 from tests.harness import NotAvailable, Server, faunadb, mariadb
 from tests.suites import compare, run
-from tests.suites.embedded import Embedded
+from tests.suites.embedded import Embedded, Joined
 
 # suite -> the least share, of the tests that pass on MariaDB, that must pass on FaunaDB
 LEAST = {"sqlalchemy": 0.97, "mysqlclient": 1.0, "django": 0.99}
@@ -38,10 +38,11 @@ def test_suite(suite: str) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("suite", ["sqlalchemy", "django"])
-def test_embedded_as_on_the_server(suite: str) -> None:
+@pytest.mark.parametrize("embedded", [Embedded, Joined])
+def test_embedded_as_on_the_server(suite: str, embedded: type[Embedded]) -> None:
     """A test that passes on a server also passes embedded, through the package's dialects."""
     pytest.importorskip(NEEDS[suite])
-    compared = compare.compare(suite, outcomes(faunadb.start(), suite), outcomes(Embedded(), suite))
+    compared = compare.compare(suite, outcomes(faunadb.start(), suite), outcomes(embedded(), suite))
     assert compared.passed_on_mariadb > 100, "the suite did not run"
     unexplained = set(compared.missing) - set(compare.reasons(f"{suite}-embedded"))
     assert not unexplained, f"add to reasons.toml, or mend: {sorted(unexplained)}"

@@ -133,7 +133,7 @@ def test_python_dash_m(tmp_path: Path) -> None:
 def chains() -> Iterator[list[ListChain]]:
     """The chains of an embedded database that this process has open in `data`."""
     link = embedded_link.open_link(Path("data"), None, Settings(data=Path("data")))
-    (shared,) = embedded_link._nodes.values()
+    shared = link._place.session
     made = [ListChain(0, shared.instance.checkpoints.database).fill(5)]
     shared.instance.checkpoints.sources = lambda: made
     yield made

@@ -59,7 +59,7 @@ def test_real_times_name_the_right_commits_after_a_correction(tmp_path, skew, sh
     skew(365)
     with opened(tmp_path / "d", shards) as db:
         db.execute("INSERT INTO t VALUES (1)")
-        assert db._link._session.instance.chain.retention.has_clock_leapt()
+        assert db._link._place.session.instance.chain.retention.has_clock_leapt()
     skew(0)
     for last in (2, 3):
         with opened(tmp_path / "d", shards) as db:

@@ -25,8 +25,8 @@ LAYERS = """
     web ledger
     importing exporting
     router upgrade.cluster_catalog upgrade.query_cache upgrade.directory_check
-    wire
     client database aio
+    wire
     scheduler
     session upgrade.definitions
     follow resharding backup verification changes
@@ -45,7 +45,7 @@ LAYERS = """
     parser
     parser.ast native
     result sqltypes metrics encryption errors settings clock printable progress directories ticket operating_system long_strings
-    bounded_cache nodes background tls_client
+    bounded_cache nodes background tls_client daemon_pool
 """
 LAYER_OF = {name: number for number, line in enumerate(LAYERS.split("\n")) for name in line.split()}
 

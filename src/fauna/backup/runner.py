@@ -166,7 +166,7 @@ class Backups:
         """Start a backup; raise BackupError if a requested one is running or the path is invalid."""
         must_be_on_server(target)
         with self._lock:
-            if self._asked is not None and self._asked.is_alive():
+            if self.is_running:
                 raise BackupError(f"a backup to '{self._shared_progress.now().target}' is already running")
             if self._closing.is_set():
                 raise BackupError("the backup was not started, because the server is stopping")
@@ -176,6 +176,11 @@ class Backups:
                 target=self._run, args=(target, secret, full), name="fauna-backup", daemon=True
             )  # fmt: skip
             self._asked.start()
+
+    @property
+    def is_running(self) -> bool:
+        """Whether a requested backup is running."""
+        return self._asked is not None and self._asked.is_alive()
 
     def stop(self) -> None:
         """Cancel the requested backup, leaving the directory unchanged."""

@@ -3,7 +3,7 @@
   faunadb backup /backups/shop              back up the local server or query node to a directory on its disk
   faunadb backup /backups/shop              run again to add the changes since the last backup
   faunadb backup /backups/shop --full       add a new full copy, which makes restoring faster
-  faunadb backup DIR --data ./shop-data     back up a data directory that no server has open
+  faunadb backup DIR --data ./shop-data     back up a data directory, also while programs use it
   faunadb backup DIR --data ./faunadb-cluster    back up a cluster on this machine
   faunadb backup DIR --cluster etcd://…/shop --certificates TLS    back up a remote cluster to this machine
   faunadb backup verify /backups/shop       read the whole backup and report any damage
@@ -19,11 +19,14 @@ Exit code of verify: 0 the backup is intact; 1 it is damaged; 2 it is not a back
 from __future__ import annotations
 
 import argparse
+import contextlib
 import json
+import math
 import secrets
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final
@@ -35,9 +38,10 @@ from fauna.backup.progress import Step, Watcher
 from fauna.backup.restorable import shown_spans
 from fauna.backup.runner import DONE, RUNNING, Added
 from fauna.backup.runner import Progress as RunProgress
+from fauna.backup.secrets import Secret
 from fauna.cli.backup_options import add_secret, given_secret, named_secret, progress_watcher, secret_files, warn
 from fauna.cli.sql import add_connection, connector
-from fauna.errors import FaunaError
+from fauna.errors import FaunaError, InUse
 from fauna.link.interface import Link
 from fauna.progress import Progress, shown_bytes
 from fauna.settings import Settings, with_key
@@ -47,9 +51,7 @@ _POLL_S: Final = 0.1
 
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser, path=False)
-    parser.add_argument(
-        "--data", "--path", metavar="DIR", type=Path, help="back up a data directory that no server has open, or a local cluster"
-    )
+    parser.add_argument("--data", "--path", metavar="DIR", type=Path, help="back up a data directory, or a local cluster")
     parser.add_argument("--cluster", metavar="URI", help="back up a cluster: zookeeper://host:port,…/name or etcd://…")
     parser.add_argument(
         "--certificates",
@@ -108,50 +110,70 @@ def _of_directory(args: argparse.Namespace, target: Path) -> int:
     from fauna.backup.create import take
     from fauna.follow.ledger_mark import is_ledger
     from fauna.ledger.start import open_stopped
+    from fauna.server.joinable import joinable
     from fauna.session.instance.instance import Instance
 
     if not (args.data / "shard-0.db").exists():
         raise BackupError(f"'{args.data}' is not a data directory: it has no shard-0.db")
-    secret = named_secret(args)
-    progress = Progress("backup", quiet=args.json)
-    settings = with_key(args.data, vars(args))
-    instance = open_stopped(settings) if is_ledger(args.data) else Instance.open(args.data, settings)
+    secret, settings = named_secret(args), with_key(args.data, vars(args))
     try:
-        completed = take(instance.backups.source, target, secret, full=args.full, watcher=progress_watcher(progress))
-    finally:
-        progress.end()
-        instance.close()
+        instance = open_stopped(settings) if is_ledger(args.data) else Instance.open(args.data, settings)
+    except InUse:
+        return _of_owner(args, target, secret, settings)
+    progress = Progress("backup", quiet=args.json)
+    with contextlib.closing(instance), joinable(instance, math.inf):
+        try:
+            completed = take(instance.backups.source, target, secret, full=args.full, watcher=progress_watcher(progress))
+        finally:
+            progress.end()
     _print(asdict(Added.of(completed).ending(RunProgress(), target.absolute())), args.json)
+    return 0
+
+
+def _of_owner(args: argparse.Namespace, target: Path, secret: Secret | None, settings: Settings) -> int:
+    """Ask the process that has the directory open to take the backup."""
+    from fauna.client.embedded_link import open_link
+
+    with contextlib.closing(open_link(args.data, None, settings)) as link:
+        link.run("START TRANSACTION READ ONLY")  # keeps the owner until the outcome has been read
+        given = None if secret is None else (secret.value, secret.from_file)
+        found = _watched(args, link, lambda: link.start_backup(str(target.absolute()), given, full=args.full))
+    _print(found, args.json, "" if target.exists() else " on the disk of the process that has the directory open")
     return 0
 
 
 def _of_server(args: argparse.Namespace, target: Path) -> int:
     """Ask the server to take the backup. The server writes to its own disk and reads the secret there."""
-    named = [str(target.absolute())]
-    named += [str(Path(file).absolute()) if file else "" for file in secret_files(args)]
-    directory, passphrase_file, key_file = named
-    link = connector(args, ask=sys.stdin.isatty(), existing=True)()
+    files = [str(Path(file).absolute()) if file else "" for file in secret_files(args)]
+    with contextlib.closing(connector(args, ask=sys.stdin.isatty(), existing=True)()) as link:
+
+        def start() -> None:
+            _call(link, "CALL fauna.backup(%s, %s, %s, %s)", (str(target.absolute()), int(args.full), *files))
+            warn([row[2] for row in link.run("SHOW WARNINGS").rows])
+
+        found = _watched(args, link, start)
+    _print(found, args.json, " on the server's disk")
+    return 0
+
+
+def _watched(args: argparse.Namespace, link: Link, start: Callable[[], None]) -> dict[str, Any]:
+    """Start a backup in the link's instance, show its progress, and return its final status."""
     progress = Progress("backup", quiet=args.json)
     try:
-        _call(link, "CALL fauna.backup(%s, %s, %s, %s)", (directory, int(args.full), passphrase_file, key_file))
-        warn([row[2] for row in link.run("SHOW WARNINGS").rows])
-        found = _call(link, "CALL fauna.backup_status()")
-        while found["state"] == RUNNING:
+        start()
+        while (found := _call(link, "CALL fauna.backup_status()"))["state"] == RUNNING:
             progress_watcher(progress)(Step(found["what"], found["done"], found["total"], found["unit"]))
-            time.sleep(_POLL_S)  # the server offers no call that waits for completion
-            found = _call(link, "CALL fauna.backup_status()")
+            time.sleep(_POLL_S)  # no call waits for completion
     except KeyboardInterrupt:
         _call(link, "CALL fauna.backup_stop()")
         raise
     finally:
         progress.end()
-        link.close()
     if found["state"] != DONE:
         if args.json:
             print(json.dumps(found, indent=1))
         raise BackupError(str(found["problem"]))
-    _print(found, args.json, where=" on the server's disk")
-    return 0
+    return found
 
 
 def _call(link: Link, sql: str, values: tuple[Any, ...] | None = None) -> dict[str, Any]:

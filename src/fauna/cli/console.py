@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Final
 
 from fauna.cli.serve import add_key
-from fauna.errors import InUse, StartError
+from fauna.errors import InUse
 from fauna.link.address import Address, address_of, options_of
 from fauna.settings import BY_NAME, KEYS, Settings, load
 
@@ -31,9 +31,7 @@ _ACCESS_DENIED: Final = 1045
 
 def configure(parser: argparse.ArgumentParser) -> None:
     source = parser.add_mutually_exclusive_group()
-    source.add_argument(
-        "--data", metavar="DIR", help=f"data directory to open; no server may be using it [{BY_NAME['data'].default}]"
-    )
+    source.add_argument("--data", metavar="DIR", help=f"data directory to open [{BY_NAME['data'].default}]")
     source.add_argument("--uri", help="connect to a running server or query node, given as mysql://user:password@host:port")
     parser.add_argument("--config", type=Path, metavar="FILE", help="settings file (default: faunadb.toml if it exists)")
     add_browser(parser)
@@ -74,9 +72,8 @@ def run(args: argparse.Namespace) -> int:
         _must_be_usable(settings)
         try:
             local_console.serve_directory(settings, port, browser(args))
-        except InUse as problem:
-            hint = "if that is a server, open its HTTPS port in the browser or run faunadb console --uri mysql://root@HOST:PORT"
-            raise StartError(problem.message, hint) from None
+        except InUse:
+            local_console.serve_joined(settings, port, browser(args))
     return 0
 
 

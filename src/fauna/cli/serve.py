@@ -2,12 +2,13 @@
 
   faunadb serve --data ./shop-data                                  then, in another terminal: faunadb sql -u root
   faunadb serve --data ./shop-data --port 3307 --http-port 8444     if the default ports are in use
+  faunadb serve --data ./shop-data --socket /run/faunadb.sock       also listen on a Unix socket
 
 The server prints one line containing "ready for connections" once both ports accept clients. The first start on an empty
 directory creates the user root, with the password in FAUNADB_ROOT_PASSWORD or --root-password-file, or else a generated one
 that is printed once.
 
-To reset a forgotten password, stop the server and run:
+To reset a forgotten password, run:
 
   faunadb sql --path ./shop-data -e "ALTER USER root IDENTIFIED BY 'another'"
 """

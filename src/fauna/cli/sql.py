@@ -152,9 +152,7 @@ def add_connection(parser: argparse.ArgumentParser, *, path: bool = True) -> Non
     parser.set_defaults(path=None)
     parser.add_argument("--uri", help="the server to connect to, as mysql://user:password@host:port/database")
     if path:
-        parser.add_argument(
-            "--path", "--data", metavar="DIR", help="open this data directory instead of connecting; no server may have it open"
-        )
+        parser.add_argument("--path", "--data", metavar="DIR", help="open this data directory instead of connecting to a server")
         add_key(parser)
     parser.add_argument("--host", "-H", help="server's address [127.0.0.1]")
     parser.add_argument(

@@ -2,8 +2,8 @@
 
 The check covers the chain's blocks, and the rows, row versions, indexes and definitions.
 
-The command only reads the files. A running server may keep writing meanwhile. If no server has the directory open, none can
-start until the check is done.
+The command only reads the files. A server or a program may keep writing meanwhile. If none has the directory open, none can
+open it until the check is done.
 
 Exit code: 0 everything matches the chain; 1 differences were found and are listed; 2 the check could not be done.
 """

@@ -192,6 +192,10 @@ class Connection:
         if answer is not None:
             answer.raise_pending_error()
 
+    def connection_options(self) -> dict[str, Any]:
+        """Return the arguments with which a MySQL driver reaches this database; see `Database.connection_options`."""
+        return self.link.connection_options()
+
     def ping(self) -> None:
         """Raise an error if the server does not respond."""
         self.link.ping()

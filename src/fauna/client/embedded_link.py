@@ -1,115 +1,46 @@
-"""The embedded link: a connection to a session in this process, without a server or a protocol.
+"""The embedded link: a connection to a data directory, without a server.
 
-Only one process at a time can open a directory; a second gets a StartError. Within a process, the connections to one
-directory share one instance, which closes with the last of them (or when Python exits). A connection that was
-garbage-collected without being closed is closed when another one is opened.
+Its session runs in the process that owns the directory, and follows the directory to the next owner; see `sharing`. A
+connection that was garbage-collected without being closed is closed when another one is opened.
 """
 
 from __future__ import annotations
 
 import atexit
 import contextlib
-import itertools
 import os
-import shlex
-import threading
 import weakref
 from collections import deque
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final, NoReturn
 
-from fauna.client.memory import NAME, MemoryDirectory, is_memory, new_name
-from fauna.errors import InUse, SqlError, StartError
-from fauna.link.exceptions import Error, InterfaceError, OperationalError, from_sql_error
+from fauna.client.memory import NAME, is_memory, new_name
+from fauna.client.sharing import directory as directories
+from fauna.client.sharing.directory import NO_FUNCTIONS, Directory, Place
+from fauna.client.sharing.messages import Options
+from fauna.client.sharing.moves import IMMOVABLE, IN_TRANSACTION, Moved, Remains, Repeat, after_move, unknown_outcome
+from fauna.client.sharing.turns import TIMEOUT_S
+from fauna.directories import MYSQL_SOCKET
+from fauna.errors import StartError
+from fauna.link.declarations import declared
+from fauna.link.exceptions import Error, InterfaceError, OperationalError
 from fauna.link.interface import Answer
 from fauna.settings import Settings
 
-if TYPE_CHECKING:
-    from fauna.client.embedded_statements import EmbeddedStatements
-    from fauna.session.instance.instance import Instance
-
-IN_TRANSACTION: Final = 1  # SERVER_STATUS_IN_TRANS
-UNKNOWN_DATABASE: Final = 1049
+_CANNOT_CONNECT: Final = 2002
+_READ_ONLY_TRANSACTION: Final = 1792
 
 
-@dataclass(slots=True)
-class _Shared:
-    """An instance shared by connections. `memory` is the directory of an in-memory database, removed with the instance."""
-
-    instance: Instance
-    memory: MemoryDirectory | None
-    users: int = 0
-
-
-_nodes: dict[Path, _Shared] = {}
-_lock = threading.Lock()
-_connection_ids = itertools.count(1)
 _links: weakref.WeakSet[EmbeddedLink] = weakref.WeakSet()
 _lost: deque[EmbeddedLink] = deque()
-
-
-def _acquire(path: Path, settings: Settings) -> Instance:
-    _close_lost()
-    with _lock:
-        shared = _nodes.get(path)
-        if shared is None:
-            shared = _nodes[path] = _open(path, settings)
-        shared.users += 1
-        return shared.instance
 
 
 def _close_lost() -> None:
     with contextlib.suppress(IndexError):  # another thread has taken the last one
         while _lost:
             _lost.popleft().close()
-
-
-def _open(path: Path, settings: Settings) -> _Shared:
-    from fauna.session.events.scheduler import EventScheduler
-    from fauna.session.instance.instance import Instance
-
-    if not is_memory(path):
-        try:
-            instance = Instance.open(path, settings)
-            EventScheduler(instance)
-            return _Shared(instance, None)
-        except InUse as problem:
-            raise _shared_by_a_server(path, problem) from None
-    memory = MemoryDirectory()
-    try:
-        return _Shared(Instance.open(memory.path, settings), memory)
-    except BaseException:
-        memory.remove()
-        raise
-
-
-def _shared_by_a_server(path: Path, problem: InUse) -> StartError:
-    """Return the error for a directory in use, with advice for programs that run twice or in several worker processes."""
-    return StartError(
-        problem.message,
-        "only one process at a time can open a data directory; if that process is a server, connect to it; "
-        f"otherwise stop it, run faunadb serve --data {shlex.quote(str(path))} instead, and connect every program to "
-        "faunadb://root:PASSWORD@127.0.0.1:3306/DATABASE",
-    )
-
-
-def _close(shared: _Shared) -> None:
-    shared.instance.close()
-    if shared.memory is not None:
-        shared.memory.remove()
-
-
-def _release(path: Path) -> None:
-    with _lock:
-        shared = _nodes.get(path)
-        if shared is None:
-            return
-        shared.users -= 1
-        if shared.users == 0:
-            del _nodes[path]
-            _close(shared)
 
 
 def close_directory(path: Path) -> None:
@@ -120,177 +51,220 @@ def close_directory(path: Path) -> None:
             link.close()
 
 
-@atexit.register
 def _close_all() -> None:
-    for link in [*_links, *_lost]:
-        link.close()
+    with directories.exiting():
+        for link in [*_links, *_lost]:
+            link.close()
+
+
+@cache
+def _close_all_at_exit(pid: int) -> None:
+    """Register once in each process, because a child of `multiprocessing` drops the handlers of its parent."""
+    atexit.register(_close_all)
 
 
 def _forget_in_child() -> None:
-    # SQLite's files must not be used on both sides of a fork: the child's connections are abandoned, the parent's continue.
-    for shared in _nodes.values():
-        if shared.memory is not None:
-            shared.memory.remove()
-    _nodes.clear()
+    directories.forget_in_child()
     for link in [*_links, *_lost]:
-        link.abandon()
+        link.after_fork()
 
 
 os.register_at_fork(after_in_child=_forget_in_child)
 
 
+class _Inherited:
+    """The `Place` of a connection in a forked child. The session stays with the parent, and the child gets a copy."""
+
+    def __init__(self, place: Place) -> None:
+        self.remains = place.remains
+
+    def run(self, *_: Any) -> NoReturn:
+        has_work = self.remains().flags & (IN_TRANSACTION | IMMOVABLE)
+        raise Moved(may_have_run=False, cause="The session has stayed with the parent of this forked process" * bool(has_work))
+
+    call = run
+
+    @property
+    def in_transaction(self) -> bool:
+        return bool(self.remains().flags & IN_TRANSACTION)
+
+    def interrupt(self) -> None: ...
+    def close(self) -> None: ...
+
+
 class EmbeddedLink:
     """A link to one session of an embedded database."""
 
-    _held = False  # a default, because `__del__` also runs after a failed `__init__`
+    open = False  # a default, because `__del__` also runs after a failed `__init__`
 
-    def __init__(
-        self, path: Path, database: str | None, settings: Settings, *,
-        local_infile: bool = False, multi_statements: bool = False, found_rows: bool = False,
-    ) -> None:  # fmt: skip
+    def __init__(self, path: Path, settings: Settings, options: Options, timeout_s: float) -> None:
         self.key = _key_of(path)
-        self._database = database
-        self._local_infile, self._multi_statements, self._found_rows = local_infile, multi_statements, found_rows
-        self._session: Any = None
-        self._statements: EmbeddedStatements | None = None
-        instance = _acquire(self.key, settings)
-        self._held = True
+        self._settings, self._options, self._timeout_s = settings, options, timeout_s
+        self._directory: Directory | None = None
+        self._place: Place | None = None  # None between two owners
+        self._remains: Remains | None = None
+        self._declared = NO_FUNCTIONS  # those that the session has
+        _close_lost()
+        self.open = True
         try:
-            statements = self._begin(instance)
+            self._attach()
             _links.add(self)
-            if database is not None:
-                self._use(database, statements)
-        except SqlError as problem:
-            self.close()
-            raise from_sql_error(problem) from None
         except BaseException:
             self.close()
             raise
 
-    def _begin(self, instance: Instance) -> EmbeddedStatements:
-        """Open a session without a current database."""
-        from fauna.client.embedded_statements import EmbeddedStatements
-        from fauna.session.client_info import ClientInfo
-        from fauna.session.session import Session
-
-        info = ClientInfo(
-            connection_id=next(_connection_ids), user="root", host="localhost", database=None, local_infile=self._local_infile,
-            found_rows=self._found_rows, attributes={"_client_name": "fauna", "_pid": str(os.getpid())},
-        )  # fmt: skip
-        self._session = Session(instance, info)
-        self._statements = EmbeddedStatements(
-            self._session, local_infile=self._local_infile, multi_statements=self._multi_statements
-        )
-        return self._statements
-
-    def _use(self, database: str, statements: EmbeddedStatements) -> None:
-        """Select the database, creating it if it does not exist.
-
-        As with SQLite's files, an embedding program then needs no setup step. Existence is checked first, because creating a
-        database waits for any DDL that another connection is running.
-        """
-        try:
-            self._session.use(database)
-        except SqlError as problem:
-            if problem.errno != UNKNOWN_DATABASE:
-                raise
-            statements.execute(f"CREATE DATABASE IF NOT EXISTS `{database.replace('`', '``')}`")
-            self._session.use(database)
+    # ── calls ──
 
     def run(self, sql: str, params: Any = None, *, stream: bool = False, as_text: bool = False) -> Answer:
-        if self._session is None or self._statements is None:
-            raise InterfaceError(0, "the connection is closed")
-        return self._statements.run(sql, params, stream, as_text)
+        place, directory = self._place, self._directory
+        moved = None
+        if place is not None and directory is not None and self._declared is directory.functions:
+            try:
+                return place.run(sql, params, stream, as_text)
+            except Moved as problem:
+                moved = problem
+        return self._call("run", (sql, params, stream, as_text), sql, moved)  # type: ignore[no-any-return]
 
     def run_bytes(self, sql: bytes, *, stream: bool = False, as_text: bool = False) -> Answer:
-        from fauna.session.charset import LONG_BYTES, UTF8MB4, charset_named
+        return self._call("run_bytes", (sql, None, stream, as_text), sql.decode("latin-1"))  # type: ignore[no-any-return]
 
-        session = self._session
-        if session is None:
+    def _call(self, name: str, args: tuple[Any, ...] = (), sql: str | None = None, moved: Moved | None = None) -> Any:
+        """Make a call, in the next owner if this one has gone. `moved` is the failure of a first attempt."""
+        while True:
+            if moved is not None and self._detach(moved, sql) is Repeat.READ_ONLY:
+                if name == "run_bytes":
+                    raise unknown_outcome()
+                name = "run_read_only"
+            try:
+                place = self._ready()
+            except Moved as problem:
+                moved = Moved(may_have_run=False, cause=problem.cause)
+                continue
+            try:
+                return place.call(name, *args)
+            except Moved as problem:
+                moved = problem
+            except Error as problem:
+                if name == "run_read_only" and problem.errno == _READ_ONLY_TRANSACTION:
+                    raise unknown_outcome() from None
+                raise
+
+    def _detach(self, moved: Moved, sql: str | None) -> Repeat:
+        """Keep what remains of the session. Return how to repeat the call, or raise its error."""
+        place, self._place = self._place, None
+        if place is None:
             raise InterfaceError(0, "the connection is closed")
-        charset = charset_named(str(session.variable("character_set_client"))) or UTF8MB4
-        text = session.read(sql, 0, charset) if len(sql) > LONG_BYTES else charset.decode(sql)
-        return self.run(text, stream=stream, as_text=as_text)
+        place.close()
+        self._remains = place.remains()
+        is_script = self._options.multi_statements and sql is not None and ";" in sql.rstrip("; \n")
+        verdict = after_move(moved, self._remains.flags, sql, is_script=is_script)
+        if isinstance(verdict, Error):
+            raise verdict from None
+        return verdict
+
+    def _ready(self) -> Place:
+        """Return the session, with the functions of this process."""
+        if not self.open:
+            raise InterfaceError(0, "the connection is closed")
+        try:
+            place = self._place or self._attach()
+        except StartError as problem:
+            raise OperationalError(_CANNOT_CONNECT, str(problem)) from None
+        wanted = self._directory.functions if self._directory is not None else self._declared
+        for name in {**self._declared, **wanted}:
+            if self._declared.get(name) is not wanted.get(name):
+                place.call("declare", name, *wanted.get(name, (None, None)))
+        self._declared = wanted
+        return place
+
+    def _attach(self) -> Place:
+        _close_all_at_exit(os.getpid())
+        self._directory = self._directory or directories.acquire(self.key)
+        options = self._options._replace(pid=os.getpid())
+        try:
+            self._place = self._directory.place(self._settings, options, self._remains, self._timeout_s)
+        except OSError as problem:
+            raise OperationalError(0, f"{self.key}: {problem.strerror or problem}") from None
+        self._declared = NO_FUNCTIONS
+        return self._place
 
     def text_rules(self) -> tuple[str, bool]:
-        session = self._session
-        if session is None:
-            raise InterfaceError(0, "the connection is closed")
-        return str(session.variable("character_set_client")), "NO_BACKSLASH_ESCAPES" not in str(session.variable("sql_mode"))
+        return self._call("text_rules")  # type: ignore[no-any-return]
 
     def create_function(
         self, name: str, call: Callable[..., Any] | None, arguments: Sequence[object] | None, returns: object
     ) -> None:
-        """Register a function for all connections to the directory, or remove it if `call` is None."""
-        from fauna.session.routines.python_functions import defined
+        """Register a function for all connections of this process to the directory, or remove it if `call` is None."""
+        from fauna.parser.ast import call_name
 
-        session = self._session
-        if session is None:
-            raise InterfaceError(0, "the connection is closed")
-        functions = session.instance.functions
-        try:
-            if call is None:
-                functions.remove(name)
-            else:
-                functions.add(defined(session, name, call, arguments, returns))
-        except SqlError as problem:
-            raise from_sql_error(problem) from None
-        except ValueError as problem:
-            raise InterfaceError(0, str(problem)) from None
-        session.instance.sessions.refresh_privileges()  # this also invalidates their plans
+        entry = None if call is None else (declared(name, call, arguments, returns), call)
+        self._call("declare", (name, *(entry or (None, None))))
+        directory = self._directory
+        assert directory is not None
+        with directory.declaring:
+            others = {other: each for other, each in directory.functions.items() if call_name(other) != call_name(name)}
+            directory.functions = others if entry is None else {**others, name: entry}
+
+    def connection_options(self) -> dict[str, Any]:
+        """Return the arguments with which a MySQL driver reaches this database."""
+        from fauna.client.sharing.sockets import lasting_address_of
+
+        directory, password = self._call("mysql_login")
+        address = lasting_address_of((Path(directory) if is_memory(self.key) else self.key) / MYSQL_SOCKET)
+        database = next(iter(self.run("SELECT DATABASE() LIMIT 1").rows))[0]
+        return {"unix_socket": address, "user": "root", "password": password} | ({"database": database} if database else {})
+
+    def start_backup(self, target: str, secret: tuple[bytes, bool] | None, *, full: bool) -> None:
+        """Do `CALL fauna.backup` with a secret that this process has read, as the fields of `backup.secrets.Secret`."""
+        self._call("start_backup", (target, secret, full))
 
     @property
     def in_transaction(self) -> bool:
-        return self._session is not None and bool(self._session.status & IN_TRANSACTION)
-
-    @property
-    def open(self) -> bool:
-        return self._session is not None
+        place = self._place
+        return place is not None and place.in_transaction
 
     def interrupt(self) -> None:
-        session = self._session
-        if session is not None:
-            session.interrupt()
+        place = self._place
+        if place is not None:
+            place.interrupt()
 
     def reset(self) -> None:
-        session = self._session
-        if session is None or self._statements is None:
-            raise InterfaceError(0, "the connection is closed")
-        self._statements.end_stream()
         try:
-            session.close()
-            self._begin(session.instance)
-            if self._database is not None:
-                self._session.use(self._database)
-        except SqlError as problem:
-            raise from_sql_error(problem) from None
+            self._ready().call("reset")
+        except Moved:  # a new session is all that is wanted
+            with contextlib.suppress(Error):
+                self._detach(Moved(may_have_run=False), None)
+            self._call("reset")
 
     def ping(self) -> None:
-        if self._session is None:
-            raise InterfaceError(0, "the connection is closed")
+        self._call("ping")
 
-    def abandon(self) -> None:
-        """Forget the session without touching its files (after a fork)."""
-        self._session, self._statements, self._held = None, None, False
+    # ── its end ──
+
+    def after_fork(self) -> None:
+        """In the child, leave the session to the parent. A database in memory cannot be shared."""
+        self._directory = None
+        self.open = self.open and not is_memory(self.key)
+        self._place = _Inherited(self._place) if self.open and self._place is not None else None
 
     def close(self) -> None:
         """Roll back any open transaction and release the directory. Repeated calls do nothing.
 
         A procedure whose rows are being read runs to its end first.
         """
-        if self._statements is not None:
-            self._statements.end_stream()
-        session, self._session = self._session, None
-        if session is not None:
-            session.close()
-        if self._held:
-            self._held = False
-            _links.discard(self)
-            _release(self.key)
+        place, directory = self._place, self._directory
+        self.open, self._place, self._directory = False, None, None
+        _links.discard(self)
+        try:
+            if place is not None:
+                place.close()
+        finally:
+            if directory is not None:
+                directory.release()
 
     def __del__(self) -> None:
         # Close nothing here: the interpreter may call this at any point, even inside code that closing would wait for.
-        if self._held:
+        if self.open:
             _lost.append(self)
 
 
@@ -302,15 +276,9 @@ def _key_of(path: Path) -> Path:
 
 
 def open_link(
-    path: Path, database: str | None, settings: Settings, *,
-    local_infile: bool = False, multi_statements: bool = False, found_rows: bool = False,
+    path: Path, database: str | None, settings: Settings, *, local_infile: bool = False, multi_statements: bool = False,
+    found_rows: bool = False, connect_timeout: float = TIMEOUT_S,
 ) -> EmbeddedLink:  # fmt: skip
     """Open a link to the embedded database in `path`; raise StartError if it cannot be opened."""
-    try:
-        return EmbeddedLink(
-            path, database, settings, local_infile=local_infile, multi_statements=multi_statements, found_rows=found_rows
-        )
-    except Error, StartError:
-        raise
-    except OSError as problem:
-        raise OperationalError(0, f"{path}: {problem.strerror}") from None
+    options = Options(database and str.__str__(database), local_infile, multi_statements, found_rows, os.getpid())
+    return EmbeddedLink(path, settings, options, connect_timeout)

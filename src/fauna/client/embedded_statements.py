@@ -24,7 +24,6 @@ from fauna.sqltypes import BYTES, MustWait, ResultColumn, Row
 
 SHAPES_MAX: Final = 1024
 SELECTS_MAX: Final = 256
-INFILE_BATCH_BYTES: Final = 1 << 16
 
 _Read = Callable[[Result, bool, Iterator[Answer] | None], Answer]
 
@@ -40,15 +39,19 @@ class _Decoding(NamedTuple):
 class EmbeddedStatements:
     """The statement runner of one embedded session. `end_stream` closes the open streamed result, if any."""
 
-    def __init__(self, session: Session, *, local_infile: bool, multi_statements: bool) -> None:
+    def __init__(self, session: Session, *, read_file: Callable[[str], Iterator[bytes]] | None, multi_statements: bool) -> None:
         self._session = session
         self._guard = Guard()
         self._decodings: BoundedCache[int, _Decoding] = BoundedCache(SHAPES_MAX)
         self._selects: BoundedCache[str, tuple[CachedSelect, _Decoding]] = BoundedCache(SELECTS_MAX)  # by statement text
-        self._local_infile = local_infile
+        self._read_file = read_file  # None refuses LOAD DATA LOCAL
         self._multi_statements = multi_statements
         self._calls = BlockingCalls()
         self.end_stream: Callable[[], None] = _nothing
+
+    @property
+    def is_streaming(self) -> bool:
+        return self._guard.streaming
 
     def run(self, sql: str, params: Any, stream: bool, as_text: bool) -> Answer:
         """Implement `Link.run`."""
@@ -183,11 +186,10 @@ class EmbeddedStatements:
         return answer
 
     def _load_file(self, request: LocalInfile) -> Result:
-        if not self._local_infile:
+        if self._read_file is None:
             raise error_of(3948, "Loading local data is disabled; connect with local_infile=True to allow it", "42000")
         try:
-            with open(request.filename, "rb") as file:
-                return request.load(iter(lambda: file.read(INFILE_BATCH_BYTES), b""))
+            return request.load(self._read_file(request.filename))
         except OSError as problem:
             raise error_of(2, f"File '{request.filename}' cannot be read ({problem.strerror})") from None
 

@@ -90,6 +90,10 @@ class Lease:
         with self._held() as link:
             link.reset()
 
+    def connection_options(self) -> dict[str, Any]:
+        with self._held() as link:
+            return link.connection_options()
+
     def ping(self) -> None:
         with self._held() as link:
             link.ping()

@@ -27,7 +27,7 @@ _SETTINGS: Final = (
 
 def connect(*, writes: bool = False) -> ServerLink:
     """Connect to the server. A writer has the clients' account, which a fenced server refuses."""
-    link = ServerLink(Address(user=USER if writes else "root", read_timeout=60), unix_socket=_SERVER_SOCKET)
+    link = ServerLink(Address(user=USER if writes else "root", read_timeout=60, unix_socket=_SERVER_SOCKET))
     try:
         link.run(_SETTINGS)
     except BaseException:

@@ -30,7 +30,7 @@ def fill(instance: Instance) -> None:
         def connect(user: str) -> EmbeddedStatements:
             client = ClientInfo(len(instance.sessions) + 1, user, "localhost", None, timed=True)
             session = stack.enter_context(contextlib.closing(Session(instance, client)))
-            return EmbeddedStatements(session, local_infile=False, multi_statements=False)
+            return EmbeddedStatements(session, read_file=None, multi_statements=False)
 
         authors = {user: connect(user) for user in (OWNER, STOREFRONT, WAREHOUSE, PRICING)}
         owner = authors[OWNER]

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-from typing import IO
+from typing import IO, Final
 
 from fauna.operating_system import sync_file
+
+LOCK_FILE: Final = "LOCK"
+OWNER_SOCKET: Final = "owner.sock"
+MYSQL_SOCKET: Final = "mysql.sock"
 
 
 def sync_directory(path: Path) -> None:

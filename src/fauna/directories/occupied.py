@@ -20,7 +20,7 @@ _OTHERS: Final = {
 # start.
 _HARMLESS: Final = re.compile(
     r"\..*|lost\+found|faunadb\.toml|.*\.(?:pem|crt|key)|LOCK|known-passwords|encryption\.json|follower\.db.*|shard-\d+\.db.*|"
-    r"rekeying|rekeyed|PLAIN|.*\.new"
+    r"rekeying|rekeyed|(?:owner|mysql)\.sock|PLAIN|.*\.new"
 )
 
 

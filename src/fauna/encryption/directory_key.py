@@ -53,6 +53,10 @@ class DirectoryKey:
     def of_commit_log(self) -> bytes:
         return self._derived(b"commit log")
 
+    @property
+    def of_joining(self) -> bytes:
+        return self._derived(b"joining")
+
     def _derived(self, what: bytes) -> bytes:
         return HKDF(hashes.SHA256(), _KEY_BYTES, None, b"FaunaDB: " + what).derive(self.files)
 

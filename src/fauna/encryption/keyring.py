@@ -72,6 +72,12 @@ def unlock_to_read(directory: Path, source: KeySource) -> None:
     """Load the key of a directory for read-only use; other processes may have it open."""
     name = os.path.realpath(directory)
     _keys.pop(name, None)
+    if (key := read(directory, source)) is not None:
+        _keys[name] = key
+
+
+def read(directory: Path, source: KeySource) -> DirectoryKey | None:
+    """Return a directory's key, or None if it is not encrypted. Raise StartError as `unlock` does."""
     if rekeyed.is_rekey_interrupted(directory):
         raise StartError(
             f"a key change of '{directory}' was interrupted", "start a server on the directory once to complete the change"
@@ -79,10 +85,10 @@ def unlock_to_read(directory: Path, source: KeySource) -> None:
     if not (directory / directory_key.FILE).exists():
         if source:
             raise _not_encrypted(directory)
-        return
+        return None
     if not source:
         raise StartError(f"'{directory}' is encrypted", HOW_TO_GIVE)
-    _keys[name] = directory_key.read_key(directory, source.read())
+    return directory_key.read_key(directory, source.read())
 
 
 def use(directory: Path, key: DirectoryKey) -> None:

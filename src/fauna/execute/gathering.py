@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor, wait
+from concurrent.futures import Executor, Future, wait
 from contextlib import closing, nullcontext
 from dataclasses import dataclass
 from functools import partial
@@ -94,7 +94,7 @@ class Gathering:
     is_partial  that gather may have more rows
     """
 
-    def __init__(self, workers: ThreadPoolExecutor, scratch: Scratch, run: Run, first_rows: int = 0) -> None:
+    def __init__(self, workers: Executor, scratch: Scratch, run: Run, first_rows: int = 0) -> None:
         self._workers = workers
         self._scratch = scratch
         self._run = run
@@ -319,7 +319,7 @@ def _too_many_rows(gather: Gather, rows_max: int) -> SqlError:
     return problem
 
 
-def _run_all(workers: ThreadPoolExecutor, tasks: Sequence[Callable[[], None]]) -> None:
+def _run_all(workers: Executor, tasks: Sequence[Callable[[], None]]) -> None:
     """Run all tasks, the last on this thread; raise the first error once all have finished."""
     *others, last = tasks
     running: list[Future[None]] = [workers.submit(task) for task in others]

@@ -8,7 +8,7 @@ from __future__ import annotations
 import heapq
 import time
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Executor
 from contextlib import closing
 from dataclasses import dataclass, field, replace
 from itertools import islice
@@ -57,7 +57,7 @@ class QueryResources:
     """
 
     scratches: ScratchPool
-    workers: ThreadPoolExecutor
+    workers: Executor
     without_tables: WithoutTables
     hashing: Hashing
     estimates: EstimateCache = field(default_factory=EstimateCache)
@@ -263,7 +263,7 @@ def _put_together(
 
 
 def _gathered(
-    workers: ThreadPoolExecutor, scratch: Scratch, gathers: Sequence[GatherFrom], final: ShardStatement, run: Run
+    workers: Executor, scratch: Scratch, gathers: Sequence[GatherFrom], final: ShardStatement, run: Run
 ) -> list[Row] | None:
     """Fill the scratch tables.  Return the result if the first rows of a gather were enough for it."""
     first = next((each.gather.first_rows for each in gathers if each.gather.first_rows is not None), None)

@@ -34,6 +34,7 @@ class Address:
     tls_cert  the client certificate, which an account may require, with its key in the same file or in `tls_key`
     others    further hosts that serve the same data, such as the query nodes of a cluster; see `hosts`
     read      'replica' lets replicas, if there are any, serve queries outside transactions
+    unix_socket  the server's socket, which takes the place of host and port
     """
 
     host: str = "127.0.0.1"
@@ -52,6 +53,7 @@ class Address:
     multi_statements: bool = False
     others: tuple[tuple[str, int], ...] = ()
     read: str = "primary"
+    unix_socket: str | None = None
 
     def __post_init__(self) -> None:
         for field in fields(self):
@@ -102,6 +104,7 @@ _FORMS: Final[dict[str, _Form]] = {
     "password": ("a string or bytes", lambda value: isinstance(value, (str, bytes))),
     "database": _NAME,
     "tls": (f"one of {', '.join(TLS_MODES)}", lambda value: value in TLS_MODES),
+    "unix_socket": _FILE,
     "tls_ca": _FILE,
     "tls_cert": _FILE,
     "tls_key": _FILE,
@@ -163,7 +166,7 @@ def options_of(uri: str) -> dict[str, Any]:
     if others:
         found["others"] = tuple(map(_host, others))
     query = parse_qsl(parts.query, keep_blank_values=True, errors="surrogateescape")
-    found |= {name: _typed(name, text) for name, text in query if text or name not in _FORMS}  # sql_mode may be empty
+    found |= {name: typed(name, text) for name, text in query if text or name not in _FORMS}  # sql_mode may be empty
     return {name: value for name, value in found.items() if value is not None}
 
 
@@ -192,10 +195,10 @@ def _decoded(text: str | None) -> str | None:
     return text and unquote(text, errors="surrogateescape")
 
 
-def _typed(name: str, text: str) -> Any:
+def typed(name: str, text: Any) -> Any:
     """Convert a query option to the type of its `Address` field. An invalid number stays text, which `Address` rejects."""
     kind: type[int | float] | None = {"port": int, "connect_timeout": float, "read_timeout": float}.get(name)
     try:
-        return text if kind is None else kind(text)
+        return text if kind is None or not isinstance(text, str) else kind(text)
     except ValueError:
         return text

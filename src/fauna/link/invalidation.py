@@ -21,6 +21,11 @@ _KEEPS: Final = re.compile(
       | SET \s+ (?: (?:SESSION\s+|LOCAL\s+)?TRANSACTION \b | (?:autocommit\b | @(?!@)) [^,]* $ ) )""",
     re.VERBOSE | re.DOTALL | re.IGNORECASE,
 )
+NEVER_COMMITS: Final = frozenset(
+    {"SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "VALUES", "TABLE", "DO", "LOAD", "SHOW", "EXPLAIN", "DESCRIBE",
+     "DESC", "SAVEPOINT", "RELEASE", "ROLLBACK"}
+)  # fmt: skip
+"""The first words of the statements that commit nothing inside a transaction."""
 _MAY_CONTAIN_SET: Final = frozenset({"SET", "EXECUTE", "BEGIN", "IF", "CASE", "WHILE", "LOOP", "REPEAT", "FOR", ""})
 _SETS_CHARSET: Final = re.compile(
     r"(?:\bSET|,)\s*(?:(?:SESSION|LOCAL)\s|@@(?:(?:session|local)\s*\.)?)?\s*"

@@ -26,7 +26,7 @@ from fauna.link.address import Address
 from fauna.link.binary_protocol import BINARY_CHARSET, UNSIGNED_FLAG, Read, execute_payload, read_row, reader
 from fauna.link.exceptions import Error, InterfaceError, OperationalError, ProgrammingError, error_of
 from fauna.link.interface import Answer, Column, Guard, Shape
-from fauna.link.invalidation import first_keyword, keeps_prepared_valid, may_set_charset
+from fauna.link.invalidation import NEVER_COMMITS, first_keyword, keeps_prepared_valid, may_set_charset
 from fauna.link.mysql_connection import MysqlConnection
 from fauna.link.placeholders import arrange, statement_of
 from fauna.link.session_record import SessionRecord
@@ -40,10 +40,6 @@ _TOO_MANY_STATEMENTS: Final = 1461
 _SERVER_LOST: Final = 2013
 _STATE_LOST: Final = 1927
 _TRY_ANOTHER: Final = frozenset({1040, 1053, 1429, 2002, 2003, 2006, 2013})  # the host is down or busy
-_NEVER_COMMITS: Final = frozenset(
-    {"SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "VALUES", "TABLE", "DO", "LOAD", "SHOW", "EXPLAIN", "DESCRIBE",
-     "DESC", "SAVEPOINT", "RELEASE", "ROLLBACK"}
-)  # fmt: skip
 _OPENS_TRANSACTION: Final = re.compile(r"\s*(?:BEGIN|(?:START|SET)\s+TRANSACTION[\w\s,]*)", re.IGNORECASE)
 _UNREADABLE: Final = 2027
 _PLUGIN_FAILED: Final = 2061
@@ -73,8 +69,7 @@ class _Prepared:
 class ServerLink:
     """A connection to a server."""
 
-    def __init__(self, address: Address, *, unix_socket: str | None = None) -> None:
-        self._unix_socket = unix_socket
+    def __init__(self, address: Address) -> None:
         self._address = address
         self._guard = Guard()
         self._prepared: OrderedDict[str, _Prepared] = OrderedDict()
@@ -86,7 +81,7 @@ class ServerLink:
 
     def _begin(self) -> None:
         """Open a new connection and reset the per-connection state."""
-        self._connection = _connect_to(self._address, self._unix_socket) if self._unix_socket else _connect(self._address)
+        self._connection = _connect(self._address)
         self._decoders = self._connection.decoders
         self._prepared.clear()
         self._choose_reads()
@@ -162,7 +157,7 @@ class ServerLink:
         `held` means that the statement did not commit by itself.
         """
         if isinstance(problem, OperationalError) and problem.errno in (2006, _SERVER_LOST) and self._address.others:
-            is_undone = first_keyword(sql) in _NEVER_COMMITS if held else _OPENS_TRANSACTION.fullmatch(sql) is not None
+            is_undone = first_keyword(sql) in NEVER_COMMITS if held else _OPENS_TRANSACTION.fullmatch(sql) is not None
             is_undone = is_undone and not self._is_script(sql)
             problem.retryable = is_undone and self._record.is_complete
             if not is_undone:
@@ -456,6 +451,19 @@ class ServerLink:
                 raise _translated(problem) from None
             self._choose_reads()
 
+    def connection_options(self) -> dict[str, Any]:
+        address, tls = self._address, self._address.tls_mode
+        where = (
+            {"unix_socket": address.unix_socket} if address.unix_socket else {"host": address.host, "port": address.port or 3306}
+        )
+        found = {
+            **where, "user": address.user, "password": address.password,
+            "database": next(iter(self.run("SELECT DATABASE() LIMIT 1").rows))[0],
+        }  # fmt: skip
+        if tls in ("require", "verify"):
+            found["ssl"] = _tls_options(address, tls)["ssl"]
+        return {name: value for name, value in found.items() if value is not None}
+
     def ping(self) -> None:
         if self._connection is None:
             raise InterfaceError(0, "the connection is closed")
@@ -532,13 +540,13 @@ def _connect(address: Address) -> Any:
     raise unreachable
 
 
-def _connect_to(address: Address, unix_socket: str | None = None) -> Any:
+def _connect_to(address: Address) -> Any:
     try:
-        return _connect_with(address, address.tls_mode, unix_socket)
+        return _connect_with(address, address.tls_mode)
     except pymysql.err.Error as problem:
         if problem.args and problem.args[0] == _SECURE_TRANSPORT_REQUIRED and not address.tls:
             try:
-                return _connect_with(address, "require", unix_socket)
+                return _connect_with(address, "require")
             except pymysql.err.Error as again:
                 raise _translated(again) from None
         raise _translated(problem) from None
@@ -552,7 +560,8 @@ def _connect_to(address: Address, unix_socket: str | None = None) -> Any:
         ) from None
 
 
-def _connect_with(address: Address, tls: str, unix_socket: str | None = None) -> Any:
+def _tls_options(address: Address, tls: str) -> dict[str, Any]:
+    """Return PyMySQL's arguments for this TLS mode."""
     options: dict[str, Any] = {"ssl_disabled": True} if tls == "off" else {}
     if tls == "require":
         options = {"ssl": {"verify_mode": "none"}}
@@ -560,6 +569,10 @@ def _connect_with(address: Address, tls: str, unix_socket: str | None = None) ->
         options = {"ssl": {"ca": address.tls_ca, "check_hostname": True, "verify_mode": "required"}}
     if address.tls_cert and tls != "off":
         options.setdefault("ssl", {"verify_mode": "none"}).update(cert=address.tls_cert, key=address.tls_key)
+    return options
+
+
+def _connect_with(address: Address, tls: str) -> Any:
     flags = CLIENT.PS_MULTI_RESULTS  # a CALL with parameters may answer several results
     flags |= (CLIENT.FOUND_ROWS if address.found_rows else 0) | (CLIENT.MULTI_STATEMENTS if address.multi_statements else 0)
     connection = MysqlConnection(
@@ -568,7 +581,7 @@ def _connect_with(address: Address, tls: str, unix_socket: str | None = None) ->
         auth_plugin_map=dict.fromkeys(_CLEARTEXT, _must_be_inside_tls),
         connect_timeout=address.connect_timeout, read_timeout=address.read_timeout,
         charset="utf8mb4", autocommit=True, local_infile=address.local_infile, client_flag=flags, program_name="fauna",
-        unix_socket=unix_socket, **options,
+        unix_socket=address.unix_socket, **_tls_options(address, tls),
     )  # fmt: skip
     if tls in ("require", "verify") and not connection.is_secure:
         connection.close()

@@ -28,23 +28,22 @@ class ProgramFunction(NamedTuple):
 
 
 class ProgramFunctions:
-    """The function registry of one instance.  `by_name` has `call_name` keys and is never mutated; `version` counts changes."""
+    """A registry of functions.
+
+    by_name     has `call_name` keys, and is never mutated
+    signatures  all that a plan depends on, so that sessions with like functions share plans
+    """
 
     def __init__(self) -> None:
         self.by_name: Mapping[str, ProgramFunction] = NONE
-        self.version = 0
+        self.signatures: frozenset[tuple[object, ...]] = frozenset()
 
-    def add(self, function: ProgramFunction) -> None:
-        self.by_name = MappingProxyType({**self.by_name, call_name(function.name): function})
-        self.version += 1
-
-    def remove(self, name: str) -> bool:
-        """Remove a function and return whether it existed."""
-        left = {key: function for key, function in self.by_name.items() if key != call_name(name)}
-        found = len(left) < len(self.by_name)
-        self.by_name = MappingProxyType(left)
-        self.version += found
-        return found
+    def put(self, name: str, function: ProgramFunction | None) -> bool:
+        """Add, replace or remove a function, and return whether the signatures have changed."""
+        found = {key: each for key, each in self.by_name.items() if key != call_name(name)}
+        self.by_name = MappingProxyType(found if function is None else {**found, call_name(name): function})
+        before, self.signatures = self.signatures, frozenset((each.name, *each[2:]) for each in self.by_name.values())
+        return self.signatures != before
 
 
 NONE: Final[Mapping[str, ProgramFunction]] = MappingProxyType({})

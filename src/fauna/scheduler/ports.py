@@ -4,15 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import errno
+import os
 import socket
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Final, NoReturn
 
 from fauna.errors import StartError
 from fauna.settings import Settings
 
 MYSQL_HINT: Final = "choose another port with --port"
+SOCKET_HINT: Final = "give --socket a new file in an existing directory, with a path of at most 100 bytes"
 HTTPS_HINT: Final = "choose another port with --http-port, or disable HTTPS with --http off"
 
 
@@ -66,28 +70,75 @@ class Port:
             bound.close()
 
 
+class SocketFile:
+    """A bound Unix socket, with the methods of Port.  path: its file, if that is to be removed with it."""
+
+    number = 0
+
+    def __init__(self, bound: socket.socket, path: str = "") -> None:
+        self._socket, self._path = bound, path
+        self._server: asyncio.Server | None = None
+
+    @classmethod
+    def take(cls, path: str) -> SocketFile:
+        """Bind a socket for all local users, as a loopback port is. It replaces one that a killed server has left."""
+        bound = socket.socket(socket.AF_UNIX)
+        try:
+            with socket.socket(socket.AF_UNIX) as probe:
+                probe.setblocking(False)
+                if Path(path).is_socket() and probe.connect_ex(path) == errno.ECONNREFUSED:
+                    os.unlink(path)
+            bound.bind(path)
+            bound.listen()  # or else a second server would take it for a leftover
+            os.chmod(path, 0o666)
+        except OSError as problem:
+            bound.close()
+            raise StartError(f"cannot listen on '{path}': {problem.strerror or problem}", SOCKET_HINT) from None
+        return cls(bound, os.path.abspath(path))
+
+    async def listen(self, accept: Callable[[], asyncio.BaseProtocol], backlog: int) -> None:
+        loop = asyncio.get_running_loop()
+        self._server = await loop.create_unix_server(accept, sock=self._socket, backlog=backlog)
+
+    def close(self) -> None:
+        if self._server is not None:
+            self._server.close()
+        self._socket.close()
+        path, self._path = self._path, ""
+        if path:
+            Path(path).unlink(missing_ok=True)
+
+
 @dataclass(frozen=True, slots=True)
 class Ports:
     """The ports of one server; `https` is None if HTTPS is disabled."""
 
     mysql: Port
     https: Port | None
+    local: SocketFile | None = None
 
     @classmethod
     def take(cls, settings: Settings) -> Ports:
         if settings.http and settings.port == settings.http_port != 0:  # both binds would succeed, because neither listens yet
             raise StartError(f"port and http_port are both {settings.port}", HTTPS_HINT)
-        mysql = Port(settings.host, settings.port)
-        try:
-            return cls(mysql, Port(settings.host, settings.http_port, " for HTTPS", HTTPS_HINT) if settings.http else None)
-        except BaseException:
-            mysql.close()
-            raise
+        with contextlib.ExitStack() as undo:
+
+            def kept[Taken: (Port, SocketFile)](taken: Taken) -> Taken:
+                undo.callback(taken.close)
+                return taken
+
+            ports = cls(
+                kept(Port(settings.host, settings.port)),
+                kept(Port(settings.host, settings.http_port, " for HTTPS", HTTPS_HINT)) if settings.http else None,
+                kept(SocketFile.take(settings.socket)) if settings.socket else None,
+            )
+            undo.pop_all()
+        return ports
 
     def close(self) -> None:
-        self.mysql.close()
-        if self.https is not None:
-            self.https.close()
+        for each in (self.mysql, self.https, self.local):
+            if each is not None:
+                each.close()
 
 
 def host_of(transport: asyncio.BaseTransport) -> str:
@@ -95,6 +146,11 @@ def host_of(transport: asyncio.BaseTransport) -> str:
     peer = transport.get_extra_info("peername")
     host = str(peer[0]) if isinstance(peer, tuple) and peer else "localhost"
     return "localhost" if host in ("127.0.0.1", "::1", "::ffff:127.0.0.1") else host
+
+
+def is_local(transport: asyncio.BaseTransport) -> bool:
+    """Return whether the client has come through a Unix socket, which MySQL's clients treat as secure as TLS."""
+    return getattr(transport.get_extra_info("socket"), "family", None) == socket.AF_UNIX
 
 
 def advertised_address(host: str, port: int, peers: Iterable[tuple[str, int]]) -> str:

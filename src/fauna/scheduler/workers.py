@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Executor
 from typing import Any
 
+from fauna.daemon_pool import DaemonPool
 from fauna.errors import error
 from fauna.scheduler.wakeups import Wakeups
 
@@ -23,7 +24,7 @@ class Workers:
         self.note_commit = self._wakeups.note_commit
         """The function that counts a client's commit for group commit; call it from the loop."""
         """The function that schedules a callback for when a ticket is done; call it from the loop."""
-        self._threads = ThreadPoolExecutor(threads, name)
+        self._threads = DaemonPool(threads, name)
 
     def submit(self, work: Callable[..., None], *args: Any) -> None:
         """Run `work` in a thread; it posts its own outcome. Raise error 1053 if the server is shutting down."""
@@ -34,7 +35,7 @@ class Workers:
         self._threads.shutdown()
 
 
-def submit(pool: ThreadPoolExecutor, work: Callable[..., None], *args: Any) -> None:
+def submit(pool: Executor, work: Callable[..., None], *args: Any) -> None:
     try:
         pool.submit(work, *args)
     except RuntimeError:

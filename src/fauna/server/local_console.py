@@ -19,10 +19,13 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from fauna import background
 from fauna.access.server_keys import new_rsa_key
+from fauna.client.embedded_link import open_link
 from fauna.errors import error
 from fauna.link.address import Address
+from fauna.link.exceptions import Error
 from fauna.scheduler.ports import Port
-from fauna.server.standalone import Backend, prepare_process
+from fauna.server.joinable import joinable
+from fauna.server.standalone import prepare_process
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
 from fauna.session.instance.instance import Instance
@@ -41,8 +44,10 @@ from fauna.web.login import Logins
 from fauna.web.messages import HttpError, error_response
 from fauna.web.series import Series
 from fauna.wire.auth import Authenticator
+from fauna.wire.instance_backend import InstanceBackend
 
 HOST: Final = "127.0.0.1"
+_PING_S: Final = 0.5
 _NAMES: Final = (HOST, "localhost", "::1")
 
 
@@ -64,13 +69,14 @@ def serve_directory(
         EventScheduler(instance)
         supervise_planning()
         fill(instance)
-        uvloop.run(_serve_instance(instance, settings, port, ready))
+        with joinable(instance):
+            uvloop.run(_serve_instance(instance, settings, port, ready))
     finally:
         instance.close()
 
 
 async def _serve_instance(instance: Instance, settings: Settings, port: Port, ready: Callable[[str], None]) -> None:
-    backend, series = Backend(instance), Series()
+    backend, series = InstanceBackend(instance), Series()
     plugin = settings.default_authentication_plugin
     logins = Logins(Authenticator(backend.account, new_rsa_key(), plugin, backend.known_passwords, backend.login_delays), backend)
 
@@ -86,13 +92,33 @@ async def _serve_instance(instance: Instance, settings: Settings, port: Port, re
         logins.close()
 
 
+def serve_joined(settings: Settings, port: Port, ready: Callable[[str], None]) -> None:
+    """Serve the console of a directory that another process has open, through its MySQL socket."""
+    with contextlib.closing(open_link(settings.data, None, settings)) as link:
+        address, stopped = Address(**link.connection_options()), threading.Event()
+
+        def keep_open() -> None:  # takes the directory over when its owner leaves
+            while not stopped.wait(_PING_S):
+                with contextlib.suppress(Error):
+                    link.ping()
+
+        keeper = threading.Thread(target=keep_open, name="fauna-console", daemon=True)
+        keeper.start()
+        try:
+            serve_address(address, settings, port, ready)
+        finally:
+            stopped.set()
+            keeper.join()
+
+
 def serve_address(address: Address, settings: Settings, port: Port, ready: Callable[[str], None]) -> None:
     """Serve the console of a running server until SIGTERM or SIGINT."""
     deployment = RemoteDeployment(address)
 
     async def run() -> None:
         deployment.start()
-        await _serve(deployment, settings, port, ready, f"server {address.host}:{address.port}")
+        what = f"data in {settings.data}" if address.unix_socket else f"server {address.host}:{address.port}"
+        await _serve(deployment, settings, port, ready, what)
 
     uvloop.run(run())
 

@@ -48,7 +48,7 @@ from fauna.scheduler.ports import Ports, advertised_address
 from fauna.server.initial_sql import InitialSql, scripts_in
 from fauna.server.initial_sql_mark import ClusterMark
 from fauna.server.monitors import QueryNodeMonitor
-from fauna.server.standalone import Backend, describe_ports, first_start, prepare_process
+from fauna.server.standalone import describe_ports, first_start, prepare_process
 from fauna.server.web_front_end import Membership, start_web
 from fauna.session.audit.rules import rules_of
 from fauna.session.client_info import ClientInfo
@@ -62,6 +62,7 @@ from fauna.settings import Settings
 from fauna.sql.functions.information import number_short_uuids
 from fauna.upgrade.query_cache import claim_existing, drop_local_copies
 from fauna.wire.connection import Connection
+from fauna.wire.instance_backend import InstanceBackend
 from fauna.wire.protocol import (
     CLIENT_DEPRECATE_EOF,
     CLIENT_FOUND_ROWS,
@@ -87,7 +88,7 @@ _CONFIRM_S_MAX = 1.0
 _CATCH_UP_S_MAX = 5.0  # longer, because the primary has answered and loading accounts syncs the disk
 
 
-class _Backend(Backend):
+class _Backend(InstanceBackend):
     def __init__(self, instance: Instance, pool: Pool) -> None:
         super().__init__(instance)
         self._pool = pool
@@ -180,7 +181,7 @@ async def _serve(
         await initial.run_in_thread(open_session, server.new_connection_id())
     if settings.archive_target:
         start_archiving(settings, instance.backups)
-    await server.start(ports.mysql)
+    await server.start(ports.mysql, ports.local)
     instance.read_certificate = server.keys.tls.renew
     https, monitor = ports.https, QueryNodeMonitor(instance, shards)
     membership = Membership(coordinator, name, tls, partial(open_session, as_text=True))

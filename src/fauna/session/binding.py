@@ -89,7 +89,7 @@ def bind_context(session: State, slots: SlotTypes, args: Sequence[Stored] | None
         policies=RowPolicies(session.security.subject()),
         row_count=partial(_ESTIMATED_ROWS, session),
         remote=session.remote is not None,
-        program=session.instance.functions.by_name,
+        program=session.functions.by_name,
         evaluate=partial(_CONSTANT_VALUE, session),
     )
 

@@ -46,7 +46,7 @@ class PreparedStatements:
     def __init__(self, session: State) -> None:
         self._session = session
         self._by_id: dict[int, PreparedStatement] = {}
-        self._by_name: dict[str, PreparedStatement] = {}
+        self.by_name: dict[str, PreparedStatement] = {}
         self._elsewhere: set[int] = set()  # the numbers of `take_number`
         self._anonymous_characters = 0
         self._anonymous: OrderedDict[tuple[str, int], PreparedStatement] = OrderedDict()
@@ -202,26 +202,26 @@ class PreparedStatements:
             self._session.instance.sessions.prepared_count.fewer(1)
 
     def clear(self) -> None:
-        self._session.instance.sessions.prepared_count.fewer(len(self._elsewhere.union(self._by_id)) + len(self._by_name))
+        self._session.instance.sessions.prepared_count.fewer(len(self._elsewhere.union(self._by_id)) + len(self.by_name))
         self._elsewhere.clear()
         self._by_id.clear()
-        self._by_name.clear()
+        self.by_name.clear()
 
     # ── PREPARE name FROM … ──
 
     def name(self, name: str, text: str) -> PreparedStatement:
-        if name.lower() in self._by_name:
+        if name.lower() in self.by_name:
             self.drop(name)
-        statement = self._by_name[name.lower()] = self._counted(text, 0)
+        statement = self.by_name[name.lower()] = self._counted(text, 0)
         return statement
 
     def must_named(self, name: str, command: str) -> PreparedStatement:
-        statement = self._by_name.get(name.lower())
+        statement = self.by_name.get(name.lower())
         if statement is None:
             raise error("UNKNOWN_STMT_HANDLER", name, command)
         return statement
 
     def drop(self, name: str) -> None:
         self.must_named(name, "DEALLOCATE PREPARE")
-        del self._by_name[name.lower()]
+        del self.by_name[name.lower()]
         self._session.instance.sessions.prepared_count.fewer(1)

@@ -22,6 +22,7 @@ from fauna.parser import ast
 from fauna.plan.context import SessionCalls, StatementContext, size_limits, this_thread
 from fauna.plan.hidden_values import HIDING
 from fauna.plan.plan import Plan
+from fauna.plan.program_functions import ProgramFunctions
 from fauna.result import LocalInfile, Result
 from fauna.result.packets import PacketForms
 from fauna.rowstore.store import RowStore
@@ -105,6 +106,7 @@ class State:
     status_counters  the counters for SHOW STATUS
     digests          where its statements are timed; None for the server's own sessions
     bodies           the linked bodies of routines and triggers
+    functions        the Python functions that it can call
     with_ddl         is called in the transaction of a DDL statement, with the new catalog
     """
 
@@ -132,6 +134,7 @@ class State:
         self.temporaries = TemporaryTables()
         self.calls = UnfinishedCalls()
         self.bodies = RoutineCache()
+        self.functions: ProgramFunctions = instance.functions
         self.dump: LoadedDump = LoadedDump()
         self.named: NamedStatements
         self.executor: Executor
@@ -229,7 +232,7 @@ class State:
         self.used_flags.add(flags)
         pinned = self.bodies.pinned
         programs = catalog if pinned is None or self.bodies.merged(pinned, catalog) is catalog else pinned
-        versions = (catalog.version, programs.version, slots.version, own, self.instance.functions.version)
+        versions = (catalog.version, programs.version, slots.version, own, self.functions.signatures)
         self.scope = PlanScope(
             settings,
             self.instance.plans.scope_key((settings, versions)),

@@ -1,22 +1,23 @@
-"""The data directory: its file names, and the lock that admits one process at a time."""
+"""The data directory: its file names, and the lock that makes one process its owner."""
 
 from __future__ import annotations
 
 import contextlib
 import fcntl
 import os
+import weakref
 from pathlib import Path
 from typing import Final
 
-from fauna.directories import remove_database, spill, sync_directory
+from fauna.directories import LOCK_FILE, remove_database, spill, sync_directory
 from fauna.directories.occupied import must_hold_no_other_database
 from fauna.directories.staging import must_not_be_restoring
 from fauna.encryption import keyring
 from fauna.errors import InUse, StartError
 
 COMMIT_LOG: Final = "commits.log"
-LOCK_FILE: Final = "LOCK"
 _PID_BYTES_MAX: Final = 32
+_VERIFIED: Final = "being verified"
 FOLLOWER_FILE: Final = "follower.db"
 """The file whose presence marks a follower's directory; see `fauna.follow.inbox`."""
 
@@ -30,6 +31,7 @@ class DataDirectory:
         must_hold_no_other_database(self.path)
         must_not_be_restoring(self.path)
         self._descriptor = _lock(self.path)
+        _open.add(self)
         with contextlib.suppress(OSError):  # disk full: the lock is held, only the pid is missing
             os.ftruncate(self._descriptor, os.pwrite(self._descriptor, str(os.getpid()).encode("ascii"), 0))
         self._absolute = self.path.absolute()
@@ -54,8 +56,24 @@ class DataDirectory:
         if self._descriptor >= 0:
             keyring.forget(self.path)
             spill.withdraw(self._absolute)
-            os.close(self._descriptor)
-            self._descriptor = -1
+            self._drop_lock()
+
+    def _drop_lock(self) -> None:
+        _open.discard(self)
+        descriptor, self._descriptor = self._descriptor, -1
+        os.close(descriptor)
+
+
+_open: Final[weakref.WeakSet[DataDirectory]] = weakref.WeakSet()
+
+
+def _drop_locks_in_child() -> None:
+    """A forked child shares its parent's locks, and would keep them after the parent has gone."""
+    for directory in list(_open):
+        directory._drop_lock()
+
+
+os.register_at_fork(after_in_child=_drop_locks_in_child)
 
 
 def _make(path: Path) -> None:
@@ -88,21 +106,27 @@ def _lock(path: Path) -> int:
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError:
-        pid = os.pread(descriptor, _PID_BYTES_MAX, 0).decode("ascii", "replace").strip() or "unknown"
-        verifying = _is_shared(descriptor)
         os.close(descriptor)
-        if verifying:
-            raise StartError(f"data directory '{path}' is being verified", "wait until the verification has finished") from None
-        raise InUse(
-            f"data directory '{path}' is in use by process {pid}", "stop that process, or give another data directory"
-        ) from None
+        holder = holder_of(path)
+        hint = "wait until that has finished" if holder == _VERIFIED else "stop that process, or give another data directory"
+        raise InUse(f"data directory '{path}' is {holder}", hint) from None
     return descriptor
 
 
-def _is_shared(descriptor: int) -> bool:
-    """Return whether the lock is held in shared mode, as `faunadb verify` holds it."""
+def holder_of(path: Path) -> str:
+    """Describe who holds the directory's lock, to follow "is"."""
+    with contextlib.suppress(OSError), open(path / LOCK_FILE, "rb") as file:
+        pid = file.read(_PID_BYTES_MAX).decode("ascii", "replace").strip()
+        if not _is_free(file.fileno(), fcntl.LOCK_SH):
+            return f"in use by process {pid or 'unknown'}"
+        if not _is_free(file.fileno(), fcntl.LOCK_EX):  # `faunadb verify` holds it in shared mode
+            return _VERIFIED
+    return "in use by another process"
+
+
+def _is_free(descriptor: int, mode: int) -> bool:
     try:
-        fcntl.flock(descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        fcntl.flock(descriptor, mode | fcntl.LOCK_NB)
     except OSError:
         return False
     return True

@@ -13,10 +13,11 @@ from tempfile import TemporaryDirectory
 import apsw
 
 from fauna.chain.encoding import decode_header
+from fauna.directories import LOCK_FILE
 from fauna.encryption import keyring
 from fauna.errors import FaunaError
 from fauna.execute.engine import apply_commit_log
-from fauna.shard.data_directory import COMMIT_LOG, LOCK_FILE, DataDirectory
+from fauna.shard.data_directory import COMMIT_LOG, DataDirectory
 from fauna.shard.sqlite.transactions.commit_log import BLOCK, CommitLog, split_block
 from fauna.shard.sqlite.writer import READ_LOG_NUMBER
 from fauna.verification.files import open_to_read, shard_files

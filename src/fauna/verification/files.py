@@ -13,7 +13,7 @@ from typing import Final
 
 import apsw
 
-from fauna.shard.data_directory import LOCK_FILE
+from fauna.directories import LOCK_FILE
 from fauna.shard.sqlite.connection import Configure, Guard
 from fauna.shard.sqlite_files import connect
 from fauna.verification.findings import CannotVerify, Stop, Stopped, never

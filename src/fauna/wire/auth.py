@@ -252,7 +252,8 @@ class Authenticator:
         if self._scramble_decides(account):
             return False  # fail now, so that a client that will not send its password without TLS also gets 1045
         answer: bytes = yield Send(_PERFORM_FULL_AUTHENTICATION)
-        if not attempt.secure and answer == _REQUEST_PUBLIC_KEY:
+        if answer == _REQUEST_PUBLIC_KEY:  # some clients ask for it on a Unix socket too
+            attempt.secure = False
             answer = yield Send(_AUTH_MORE_DATA + self.public_key_pem)
         ok: bool = yield Verify(lambda: self._verify(account, answer, attempt))
         return ok

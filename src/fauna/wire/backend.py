@@ -1,6 +1,6 @@
 """The interfaces that the protocol layer needs from the layers above it.
 
-`fauna.server.standalone` gives the server a `Backend`; the tests use an in-memory one.
+`instance_backend` is the `Backend` of a server; the tests use an in-memory one.
 """
 
 from __future__ import annotations

@@ -11,6 +11,7 @@ from typing import Final
 
 from fauna.access.acl import Name
 from fauna.errors import SqlError, error
+from fauna.scheduler.ports import is_local
 from fauna.session.charset import DEFAULT_COLLATION_ID
 from fauna.session.client_info import ClientInfo
 from fauna.wire import auth, replies
@@ -45,6 +46,10 @@ class Login:
         self._response: HandshakeResponse
         self._looking_up: asyncio.Task[None]
 
+    @property
+    def _is_secure(self) -> bool:
+        return self._connection.layers.secure or is_local(self._connection.transport)
+
     def greet(self) -> None:
         """Send handshake v10 and wait for the answer."""
         connection = self._connection
@@ -69,7 +74,7 @@ class Login:
                 raise error("HANDSHAKE")
             connection.start_tls()
             return
-        if self._server.require_secure_transport and not connection.layers.secure:
+        if self._server.require_secure_transport and not self._is_secure:
             self._refuse_after_delay(error("INSECURE_TRANSPORT"), 0.0)
             return
         self._begin(response)
@@ -95,7 +100,7 @@ class Login:
             response.response,
             self._nonce,
             bool(response.capabilities & CLIENT_PLUGIN_AUTH),
-            connection.layers.secure,
+            self._is_secure,
         )
         self._exchange = self._server.authenticator.exchange(self._attempt)
         looking_up = self._server.backend.look_up(response.user, connection.peer_host)

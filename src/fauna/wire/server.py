@@ -8,15 +8,15 @@ import logging
 import sys
 import time
 from collections.abc import Callable, Mapping
-from concurrent.futures import ThreadPoolExecutor
 from functools import cached_property, partial
 from typing import Any, Final
 
 from fauna.access.server_keys import Keys, load_keys
+from fauna.daemon_pool import DaemonPool
 from fauna.errors import SqlError, error
 from fauna.scheduler.inline_syncs import InlineSyncs
 from fauna.scheduler.offload import Offloads
-from fauna.scheduler.ports import Port
+from fauna.scheduler.ports import Port, SocketFile
 from fauna.scheduler.workers import Workers, submit
 from fauna.scheduler.writer import SocketWriters
 from fauna.session.status.global_counters import Counters
@@ -74,11 +74,11 @@ class WireServer:
         self.ids = ids
         self._ids_issued = itertools.count()
         self._is_in_use = is_in_use
-        self._listening: Port | None = None
+        self._listening: list[Port | SocketFile] = []
         self._shutting_down = False
         self._sweep_timer: asyncio.TimerHandle | None = None
-        self._verifies = ThreadPoolExecutor(VERIFY_THREADS, "fauna-auth")
-        self._infiles = ThreadPoolExecutor(INFILE_THREADS, "fauna-infile")
+        self._verifies = DaemonPool(VERIFY_THREADS, "fauna-auth")
+        self._infiles = DaemonPool(INFILE_THREADS, "fauna-infile")
         self.connections_refused = 0
         self.counters: Counters = getattr(backend, "counters", None) or Counters()  # shared with the backend, which reports them
         self.counters.traffic = self._traffic
@@ -94,7 +94,7 @@ class WireServer:
 
     # --- start and end ---------------------------------------------------------------------------------------------
 
-    async def start(self, port: Port | None = None) -> None:
+    async def start(self, port: Port | SocketFile | None = None, local: SocketFile | None = None) -> None:
         """Load or generate the keys and listen, on `port` if it is already bound. Return once clients are accepted."""
         settings = self.settings
         self.loop = asyncio.get_running_loop()
@@ -108,9 +108,10 @@ class WireServer:
         self.socket_writers = SocketWriters(self.loop)
         self.offloads = Offloads(self.loop)
         self._bound_clients()
-        self._listening = port or Port(settings.host, settings.port)
-        await self._listening.listen(self._accept, BACKLOG)
-        self.port = self._listening.number
+        self._listening = [port or Port(settings.host, settings.port), *filter(None, [local])]
+        for each in self._listening:
+            await each.listen(self._accept, BACKLOG)
+        self.port = self._listening[0].number
         self._sweep_timer = self.loop.call_later(SWEEP_S, self._sweep)
 
     def _bound_clients(self) -> None:
@@ -125,8 +126,8 @@ class WireServer:
     async def shutdown(self, grace_s: float = 10.0) -> None:
         """Stop accepting, let running statements finish for `grace_s`, then interrupt them; close every session."""
         self._shutting_down = True
-        if self._listening is not None:
-            self._listening.close()
+        for each in self._listening:
+            each.close()
         for connection in list(self._connections):
             connection.finish_and_close()
         await self._until_empty(grace_s)
@@ -140,8 +141,9 @@ class WireServer:
             self._sweep_timer.cancel()
         self.socket_writers.close()
         self.offloads.close()
-        for close in (self.workers.close, self._verifies.shutdown, self._infiles.shutdown):
-            await self.loop.run_in_executor(None, close)
+        with DaemonPool(1, "fauna-shutdown") as waiter:
+            for close in (self.workers.close, self._verifies.shutdown, self._infiles.shutdown):
+                await self.loop.run_in_executor(waiter, close)
 
     async def _until_empty(self, seconds: float) -> None:
         deadline = time.monotonic() + seconds

@@ -42,7 +42,7 @@ def written(data: Path, **settings: object) -> Database:
     database.execute("CREATE TABLE t (id INT PRIMARY KEY, n INT, note TEXT)")
     database.execute("INSERT INTO t VALUES " + ", ".join(f"({i}, 0, '')" for i in range(ROWS)))
     database.query("SELECT * FROM t FOR SYSTEM_TIME ALL")
-    engine = database._link._session.storage.engine  # type: ignore[attr-defined]
+    engine = database._link._place.session.storage.engine  # type: ignore[attr-defined]
     for n in (1, 2):
         engine.shards[0].file.catch_up()
         database.execute("BEGIN")

@@ -59,7 +59,7 @@ class Crash:
     """A copy of the data directory as a crash would leave it, opened on its own."""
 
     def __init__(self, data: Path, to: Path) -> None:
-        shutil.copytree(data, to)
+        shutil.copytree(data, to, ignore=shutil.ignore_patterns("*.sock"))
         self.directory = DataDirectory(to)
         self.shard = SqliteShard(self.directory)
         self.held = find(self.shard.engine)

@@ -15,7 +15,7 @@ Event = dict[str, Any]
 
 
 def node_of(db: Database) -> Instance:
-    node: Instance = db._link._session.instance  # type: ignore[attr-defined]
+    node: Instance = db._link._place.session.instance  # type: ignore[attr-defined]
     return node
 
 

@@ -353,7 +353,7 @@ def test_what_retention_has_removed_is_not_missed_silently(db: Database) -> None
     from fauna.txn.retention import Retention
     from tests.harness.clock import ManualClock
 
-    node = db._link._session.instance  # type: ignore[attr-defined]
+    node = db._link._place.session.instance  # type: ignore[attr-defined]
     db.execute("CREATE TABLE log (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 DAY'")
     begin = list(db.changes())[-1].position
     db.execute("INSERT INTO log VALUES (1, 0), (2, 0)")

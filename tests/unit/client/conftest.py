@@ -1,5 +1,5 @@
-"""The three things a client can be connected to: MariaDB (which shows that a test is right), FaunaDB over the protocol,
-and FaunaDB embedded.  `target` runs a test on each; `connect_args` are what `database.connect` and `fauna.connect` take.
+"""What a client can be connected to: MariaDB (which shows that a test is right), FaunaDB over the protocol, and FaunaDB
+embedded, as a directory's owner and joined to one.  `connect_args` are what `database.connect` and `fauna.connect` take.
 """
 
 from __future__ import annotations
@@ -13,15 +13,26 @@ import pytest
 
 from fauna import database
 from tests.harness import Server
+from tests.harness.program import Program
 
 _names = (f"client_{number}" for number in itertools.count())
 
 
-@pytest.fixture(params=["mariadb", "faunadb", "embedded"])
+@pytest.fixture(scope="session")
+def owned_directory(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    path = tmp_path_factory.mktemp("owned")
+    with Program(path):
+        yield path
+
+
+@pytest.fixture(params=["mariadb", "faunadb", "embedded", "joined"])
 def connect_args(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[dict[str, Any]]:
     name = next(_names)
     if request.param == "embedded":
         yield {"path": tmp_path / "data", "database": name}
+        return
+    if request.param == "joined":
+        yield {"path": request.getfixturevalue("owned_directory"), "database": name}
         return
     server: Server = request.getfixturevalue(f"{request.param}_server")
     with server.database(name):

@@ -15,7 +15,6 @@ import fauna
 from fauna import database
 from fauna.errors import StartError
 from tests.harness import Server, faunadb
-from tests.harness.faunadb import environment
 
 TYPES = """CREATE TABLE v (id INT PRIMARY KEY AUTO_INCREMENT, i BIGINT UNSIGNED, f FLOAT, d DOUBLE, n DECIMAL(20,5),
     w DECIMAL(40,10), s VARCHAR(50), b VARBINARY(20), dt DATETIME(6), d3 DATETIME(3), da DATE, ti TIME(3), y YEAR, bi BIT(10),
@@ -376,17 +375,6 @@ def test_a_closed_embedded_connection_leaves_no_transaction(tmp_path: Path) -> N
     survivor.execute("INSERT INTO t VALUES (2)")
     assert [row.n for row in survivor.query("SELECT n FROM t")] == [2]
     survivor.close()
-
-
-def test_a_second_process_is_refused(tmp_path: Path) -> None:
-    import subprocess
-    import sys
-
-    with database.connect(path=tmp_path, database="d"):
-        code = f"from fauna import database; database.connect(path={str(tmp_path)!r})"
-        done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False, env=environment())
-    assert done.returncode == 1
-    assert "StartError" in done.stderr
 
 
 def test_a_directory_that_cannot_be(tmp_path: Path) -> None:

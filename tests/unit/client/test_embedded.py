@@ -5,10 +5,7 @@ from __future__ import annotations
 import asyncio
 import gc
 import os
-import shlex
 import signal
-import subprocess
-import sys
 import threading
 import time
 from collections.abc import Iterator
@@ -102,13 +99,3 @@ def test_matched_rows_are_counted_where_asked(tmp_path: Path) -> None:
         assert db.execute("UPDATE t SET n = 0 WHERE id = 1") == 1
         assert db.execute("UPDATE t SET n = %s WHERE id = %s", (0, 1)) == 1
         assert db.execute("UPDATE t SET n = n") == 1
-
-
-def test_a_second_process_is_told_how_to_share(tmp_path: Path) -> None:
-    directory = tmp_path / "it's here"
-    code = "import sys, fauna; fauna.connect(path=sys.argv[1])"
-    with database.connect(path=directory):
-        told = subprocess.run([sys.executable, "-c", code, str(directory)], capture_output=True, text=True, check=False)
-    assert told.returncode == 1
-    last = told.stderr.strip().splitlines()[-1]
-    assert f"is in use by process {os.getpid()}" in last and f"faunadb serve --data {shlex.quote(str(directory))} " in last

@@ -57,7 +57,7 @@ def test_every_column(db):
         for value in VALUES:
             by_name = outcome(db, text.replace("%s", "%(value)s"), {"value": value})  # which is never kept
             assert [outcome(db, text, (value,)), outcome(db, text, [value])] == [by_name] * 2, (column.type, value)
-    assert len(db._link._statements._selects) > len(COLUMNS) / 2
+    assert len(db._link._place._statements._selects) > len(COLUMNS) / 2
 
 
 def test_what_lies_between_two_of_them(db, tmp_path):

@@ -43,7 +43,7 @@ def test_a_move_beside_definitions(tmp_path: Path, caplog: pytest.LogCaptureFixt
         db.execute_many("INSERT INTO kept VALUES (%s, %s)", [(n, "x") for n in range(1000)])
         thread = threading.Thread(target=define)
         thread.start()
-        states, mover = set(), db._link._session.instance.mover  # type: ignore[attr-defined]
+        states, mover = set(), db._link._place.session.instance.mover  # type: ignore[attr-defined]
         try:
             for slots, shard in (("0-1999", 1), ("6000-9999", 0)):
                 db.query("CALL fauna.shards_move(%s, %s)", (slots, shard))
@@ -66,7 +66,7 @@ def test_only_empty_version_tables_of_earlier_layouts_are_accepted(tmp_path):
         db.execute("INSERT INTO t SELECT seq, seq FROM seq_1_to_50")
         db.execute("ALTER TABLE t ADD b INT DEFAULT 3")
         db.query("CALL fauna.shards_add(1)")
-        assert db._link._session.instance.mover.wait(60)
+        assert db._link._place.session.instance.mover.wait(60)
         db.query("SELECT * FROM t FOR SYSTEM_TIME ALL")
         assert {row.state for row in db.verify()} == {"ok"}
     history = apsw.Connection(str(tmp_path / "shard-1.history.db"))
@@ -86,7 +86,7 @@ def test_it_runs_once(tmp_path, statement):
         db.execute("CREATE SEQUENCE runs")
         db.execute("CREATE TABLE t (id INT PRIMARY KEY)")
         db.execute("INSERT INTO t SELECT seq FROM seq_1_to_50")
-        mover = db._link._session.instance.mover
+        mover = db._link._place.session.instance.mover
         db.query("CALL fauna.shards_add(1)")
         assert mover.wait(60)
         db.query("SELECT GET_LOCK('held', 0)")

@@ -57,7 +57,7 @@ def test_rows_however_they_are_written(tmp_path: Path, shards: int) -> None:
         agrees(db)
         assert {row.state for row in db.verify()} == {"ok"}
 
-        source = db._link._session.instance.backups.source  # type: ignore[attr-defined]
+        source = db._link._place.session.instance.backups.source  # type: ignore[attr-defined]
         take(source, tmp_path / "backup")
         db.execute("ALTER TABLE t ADD FULLTEXT KEY alone (b), MODIFY a VARCHAR(90) NOT NULL")
         db.execute("INSERT INTO t VALUES (1000, 'lamp wax', 'later', 0)")
@@ -77,7 +77,7 @@ def test_more_shards(tmp_path: Path) -> None:
         db.execute("CREATE TABLE t (id INT PRIMARY KEY, a VARCHAR(100) NOT NULL, b TEXT, FULLTEXT (a, b))")
         db.execute_many("INSERT INTO t VALUES (%s, 'lamp', %s)", [(n, f"word{n} wax") for n in range(300)])
         db.query("CALL fauna.shards_add(1)")
-        mover = db._link._session.instance.mover  # type: ignore[attr-defined]
+        mover = db._link._place.session.instance.mover  # type: ignore[attr-defined]
         while not mover.wait(0.05):
             pass
         agrees(db)

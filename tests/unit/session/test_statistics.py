@@ -110,7 +110,7 @@ def test_an_equality_without_a_histogram_is_prepared_once(tmp_path: Path) -> Non
         with db.transaction() as tx:
             tx.execute("UPDATE t SET a = 2")
             prepared: list[int] = []
-            connection = db._link._session.storage.shards[0].image.connection
+            connection = db._link._place.session.storage.shards[0].image.connection
             connection.authorizer = lambda action, *names: prepared.append(action) or apsw.SQLITE_OK
             for number in range(4):
                 prepared.clear()

@@ -155,6 +155,10 @@ class ColumnSecrets:
 
     # -- the master key
 
+    @property
+    def master(self) -> MasterKey | None:
+        return self._master
+
     def must_have_master(self) -> MasterKey:
         """Return the master key that wraps the keys; raise error 3185 if it is not available."""
         keys = self._store

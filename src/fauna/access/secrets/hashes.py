@@ -10,12 +10,12 @@ from __future__ import annotations
 import hashlib
 import secrets
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
 from typing import Final
 
 from fauna.access.secrets.hashed_text import Cost, hash_of, is_hash, is_of
+from fauna.daemon_pool import DaemonPool
 from fauna.errors import SqlError, error
 from fauna.ticket import OneShot
 
@@ -81,7 +81,7 @@ class Hashing:
     def __init__(self, cost: Cost, threads: int) -> None:
         self.cost: Final = cost
         self._threads: Final = threads
-        self._pool: Final = ThreadPoolExecutor(threads, "fauna-hashing")
+        self._pool: Final = DaemonPool(threads, "fauna-hashing")
 
     def begin(self, work: Sequence[Callable[[], None]], stopped: Callable[[], SqlError | None]) -> Batch:
         batch = Batch(work, stopped)

@@ -29,7 +29,7 @@ _WRITTEN_WHEN_IDLE: Final = frozenset({(SHARED, "pulse"), (SHARED, "chain_clock"
 
 
 def _connect(server: Server, user: str) -> ServerLink:
-    return ServerLink(Address(user=user, read_timeout=_READ_S_MAX), unix_socket=server.process.socket)
+    return ServerLink(Address(user=user, read_timeout=_READ_S_MAX, unix_socket=server.process.socket))
 
 
 def close_time(server: Server, time_us: int) -> None:

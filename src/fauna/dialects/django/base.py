@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,8 +21,8 @@ from fauna.dialects.django.creation import DirectoryCreation
 from fauna.dialects.django.cursor import DjangoCursor, literal
 
 _MYSQL_ONLY: Final = ("conv", "charset", "client_flag")
-_kept: Final[dict[Path, Connection]] = {}
-"""An extra connection per directory, which keeps the database open between requests (each request has its own connection)."""
+_kept: Final[dict[tuple[int, Path], Connection]] = {}
+"""An extra connection per process and directory, which keeps the database open between the connections of requests."""
 
 
 class DatabaseSchemaEditor(mysql_backend.base.DatabaseSchemaEditor):
@@ -56,9 +57,10 @@ class DatabaseWrapper(mysql_backend.base.DatabaseWrapper):
 
     @async_unsafe  # type: ignore[untyped-decorator]
     def get_new_connection(self, conn_params: dict[str, Any]) -> Connection:
-        path = conn_params.get("path")
-        if path is not None and (path not in _kept or not _kept[path].open):
-            _kept[path] = connect(**conn_params, autocommit=True)
+        path: Any = conn_params.get("path")
+        key = os.getpid(), path
+        if path is not None and (key not in _kept or not _kept[key].open):
+            _kept[key] = connect(**conn_params, autocommit=True)
         return connect(**conn_params)
 
     def init_connection_state(self) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 from fauna.catalog import difference
@@ -11,6 +10,7 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, ScriptLine, Table
 from fauna.catalog.sqlite.store import save_statements
 from fauna.catalog.sqlite.violations import Violation, altering_error, duplicate_queries, explain_violation
+from fauna.daemon_pool import DaemonPool
 from fauna.ddl.planned import DdlPlan
 from fauna.errors import SqlError
 from fauna.operating_system import processors
@@ -98,7 +98,7 @@ def _make_indexes(
 
     for writer in writers:
         _run_script(writer, (), changed, before, after)
-    with ThreadPoolExecutor(processors(), "fauna-index") as threads:
+    with DaemonPool(processors(), "fauna-index") as threads:
         list(threads.map(make, writers))
 
 

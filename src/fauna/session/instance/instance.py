@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import os
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 from resource import RLIMIT_NOFILE, getrlimit
@@ -31,6 +30,7 @@ from fauna.chain.checkpoints import Checkpoints
 from fauna.changes import chain_rows
 from fauna.changes.later_secrets import masked_since
 from fauna.clock import HybridClock, SystemClock
+from fauna.daemon_pool import DaemonPool
 from fauna.directories.roles import must_not_be_cache
 from fauna.errors import SqlError, StartError
 from fauna.execute.auto_increment import AutoIncrement
@@ -133,7 +133,7 @@ class Instance:
             raise
         cost = Cost(settings.argon2_memory, settings.argon2_passes, settings.argon2_lanes)
         self.means: QueryResources = QueryResources(
-            scratches(self.configure), ThreadPoolExecutor(SHARD_READERS, "fauna-shard-reader"),
+            scratches(self.configure), DaemonPool(SHARD_READERS, "fauna-shard-reader"),
             without_tables(settings, self.configure), Hashing(cost, _hashing_threads()),
         )  # fmt: skip
         past = Past(lambda: storage.shards, clock, lambda: storage.gate)
@@ -164,7 +164,7 @@ class Instance:
         self.sessions: Sessions = Sessions()
         self.sessions.counters.offloaded_count = lambda: storage.shards[0].count_offloaded
         self.event_runs = EventRuns()
-        self.functions = ProgramFunctions()
+        self.functions: ProgramFunctions = ProgramFunctions()
         self.audit: Trail = Trail(storage, settings.audit_retention, self.sessions.refresh_privileges)
         self.accounts.published = self.sessions.refresh_privileges
         self.verifier = Verifier(storage)

@@ -71,9 +71,7 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
     """Run a function.  Its errors and waits apply to the whole statement."""
     call = _signature(signature)
     if not schema:
-        return python_functions.value_of(
-            session.instance.functions.by_name[call_name(name)], list(zip(call.types, values, strict=True))
-        )
+        return python_functions.value_of(session.functions.by_name[call_name(name)], list(zip(call.types, values, strict=True)))
     if call.of_history and session.remote is not None and session.transactions.explicit:  # its connections have a snapshot
         raise unsupported("on a cluster, reading history inside a transaction if a row policy's function reads tables")
     security, before = session.security, session.security.policy_for

@@ -9,10 +9,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator
-from concurrent.futures import Future, ThreadPoolExecutor, wait
+from concurrent.futures import Future, wait
 from contextlib import closing
 from typing import Final
 
+from fauna.daemon_pool import DaemonPool
 from fauna.shard.interrupt import Watch
 from fauna.shard.shadow import ShadowIndex
 from fauna.shard.shard import Params
@@ -49,7 +50,7 @@ class SortedIndex:
     def is_sorted(self, chunk_rows: int) -> bool:
         """Wait briefly for the sort, which runs on a reader in another thread so that the caller can keep following commits."""
         if self._sorting is None:
-            thread = ThreadPoolExecutor(1, "fauna-index")
+            thread = DaemonPool(1, "fauna-index")
             self._sorting = thread.submit(self._sort, chunk_rows)
             thread.shutdown(wait=False)
         if self._chunks is None and wait([self._sorting], _SORT_POLL_S).done:

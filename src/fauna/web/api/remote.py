@@ -84,7 +84,7 @@ class RemoteDeployment:
         self._is_denied = False
         self._polling: asyncio.Task[None] | None = None
         self.kind: Literal["embedded", "server", "cluster", "remote"] = "remote"
-        self.mysql: MysqlAddress | None = MysqlAddress(address.host, address.port or 3306)
+        self.mysql: MysqlAddress | None = None if address.unix_socket else MysqlAddress(address.host, address.port or 3306)
         self.data: str | None = None
         self.series = Series()
         self.lacks: Mapping[str, str] = {}

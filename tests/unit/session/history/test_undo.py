@@ -373,7 +373,7 @@ def test_undo_gives_back_each_state(tmp_path, seed):
                 if (commit := db.query("SELECT @@last_commit").scalar()) != last:
                     done.append((table, commit, time, before))
         db.query("CALL fauna.shards_add(1)")
-        assert db._link._session.instance.mover.wait(120)
+        assert db._link._place.session.instance.mover.wait(120)
         for table, commit, _, before in reversed(done):
             undo(db, table, f"TRANSACTION '{commit}'", before)
         for table, _, time, before in rng.sample(done, 8):

@@ -399,7 +399,7 @@ def test_another_shard_key_and_another_name_at_once(node: Instance) -> None:
 
 
 def copies(data: Path, to: Path) -> Path:
-    shutil.copytree(data, to, ignore=shutil.ignore_patterns("LOCK"))
+    shutil.copytree(data, to, ignore=shutil.ignore_patterns("LOCK", "*.sock"))
     return to
 
 
