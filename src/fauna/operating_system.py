@@ -8,15 +8,17 @@ import fcntl
 import os
 import resource
 import select
-import socket
 import struct
 import sys
 import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.errors import StartError
+
+if TYPE_CHECKING:
+    import socket
 
 FDATASYNC: Final[Callable[[int], None] | None] = getattr(os, "fdatasync", None)
 SQLITE_FULL_SYNC: Final = "PRAGMA fullfsync = ON"
@@ -89,6 +91,8 @@ def wait_for_exit(pid: int, is_alive: Callable[[], bool], timeout_s: float) -> b
 
 def set_tcp_options(connection: socket.socket, **options: int) -> None:
     """Set those of the TCP options, given by their names, that this system has."""
+    import socket
+
     for name, value in options.items():
         if hasattr(socket, name):
             connection.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
@@ -96,6 +100,8 @@ def set_tcp_options(connection: socket.socket, **options: int) -> None:
 
 def is_peer_not_reading(connection: socket.socket) -> bool:
     """Tell whether the peer's receive window is full although its host responds. False where the system cannot tell."""
+    import socket
+
     option = getattr(socket, "TCP_INFO", None)
     info = b"" if option is None else connection.getsockopt(socket.IPPROTO_TCP, option, _TCP_INFO.size)
     if len(info) < _TCP_INFO.size:

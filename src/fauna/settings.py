@@ -22,8 +22,10 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.parse import urlsplit
 
+from fauna import deferred
 from fauna.encryption.key_source import KeySource
 from fauna.errors import StartError
+from fauna.nodes import immutable
 
 Value = int | float | str | bool | Path
 
@@ -39,9 +41,9 @@ _ENV_OTHER: Final = frozenset(
 # The secrets that `load` reads from the file in the setting NAME_file.
 _PASSWORDS: Final = ("root_password", "backup_passphrase")
 _PASSWORD_BYTES_MAX: Final = 4096
-_HOST_NAME: Final = re.compile(r"(?=.{1,253}$)[\w-]{1,63}(\.[\w-]{1,63})*", re.ASCII)
+_HOST_NAME: Final = deferred.pattern(r"(?=.{1,253}$)[\w-]{1,63}(\.[\w-]{1,63})*", re.ASCII)
 # Variables that Kubernetes adds to every container's environment when a service is called "faunadb".
-_ENV_KUBERNETES: Final = re.compile(r"FAUNADB_(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP))")
+_ENV_KUBERNETES: Final = deferred.pattern(r"FAUNADB_(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP))")
 _SIZE_SUFFIXES: Final = {"k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40}
 KEYS: Final = ("encrypt_key_file", "encrypt_key_command", "encrypt_key")
 """The settings that supply the key of an encrypted data directory. At most one may be given."""
@@ -479,7 +481,7 @@ def _is_loopback(host: str) -> bool:
         return host == "localhost"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Setting:
     """The description of one setting.
 

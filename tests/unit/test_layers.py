@@ -45,7 +45,7 @@ LAYERS = """
     parser
     parser.ast native
     result sqltypes metrics encryption errors settings clock printable progress directories ticket operating_system long_strings
-    bounded_cache nodes background tls_client daemon_pool
+    bounded_cache deferred nodes background tls_client daemon_pool
 """
 LAYER_OF = {name: number for number, line in enumerate(LAYERS.split("\n")) for name in line.split()}
 

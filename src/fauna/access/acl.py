@@ -6,17 +6,17 @@ A role consists of its own grants and the roles granted to it.  PUBLIC is a role
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from itertools import compress
 from operator import is_not, or_
 from typing import Final, NamedTuple
 
-from fauna.access.granting import merged
 from fauna.access.hosts import fits, needs_host_name, rank
 from fauna.access.passwords import NO_PASSWORD_MATCHES
 from fauna.access.privilege_names import EVERYTHING
 from fauna.access.privileges import GrantedPrivileges, Grants
 from fauna.errors import error
+from fauna.nodes import immutable
 
 ROOT: Final = "root"
 USER_CHARACTERS_MAX: Final = 128
@@ -48,7 +48,7 @@ class ApiToken(NamedTuple):
     verifier: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Document:
     """The stored properties of an account or role, apart from its password.
 
@@ -80,7 +80,7 @@ DEFAULT_ROOT_DOCUMENT: Final = Document(Grants(EVERYTHING))
 """The document of a root account that has none stored, because it dates from the first start."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class StoredAccount:
     """An account as stored.  authentication_string is MySQL's stored form for the plugin, never a password."""
 
@@ -111,7 +111,7 @@ class StoredAccount:
         return replace(self, document=replace(self.document, retained=stored, until_flush=until_flush))
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AclSnapshot:
     """An immutable set of accounts, by user and host, and roles, by name.  PUBLIC appears once it has a grant."""
 
@@ -220,6 +220,8 @@ class AclSnapshot:
 
     def of_role(self, role: str) -> Grants:
         """Return the grants of a role, including those of the roles granted to it."""
+        from fauna.access.granting import merged
+
         document = self.roles[role]
         return merged([document.grants, *(self.roles[each].grants for each in self.reached(document))])
 

@@ -6,9 +6,7 @@ back to the address, because the owner of an address can give it any name.
 
 from __future__ import annotations
 
-import asyncio
 import logging
-import socket
 from collections import OrderedDict
 from time import monotonic
 from typing import Final
@@ -33,6 +31,8 @@ class HostNames:
 
     async def learn(self, address: str) -> None:
         """Look up the address; its name stays unknown if the lookup fails or times out."""
+        import asyncio
+
         name = ""
         try:
             async with asyncio.timeout(LOOK_UP_S):
@@ -46,6 +46,9 @@ class HostNames:
 
 
 async def _confirmed(address: str) -> str:
+    import asyncio
+    import socket
+
     loop = asyncio.get_running_loop()
     name, _ = await loop.getnameinfo((address, 0), socket.NI_NAMEREQD)
     found = await loop.getaddrinfo(name, None, type=socket.SOCK_STREAM)

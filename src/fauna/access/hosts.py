@@ -11,11 +11,12 @@ import re
 from functools import lru_cache
 from typing import Final
 
+from fauna import deferred
 from fauna.access.privileges import matches, specificity
 
 LOCALHOST: Final = "localhost"
 _LOOPBACK: Final = ("127.0.0.1", "::1")
-_HOST_NAME_LETTER: Final = re.compile(r"[g-z]", re.I)
+_HOST_NAME_LETTER: Final = deferred.pattern(r"[g-z]", re.I)
 
 
 def fits(host: str, client: str, client_name: str = "") -> bool:

@@ -15,11 +15,11 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Callable
-from dataclasses import dataclass
 from time import monotonic
 from typing import Final
 
 from fauna.access.hosts import LOCALHOST
+from fauna.nodes import mutable
 
 FREE: Final = 3  # failures per user and host before delays begin
 FREE_IN_ALL: Final = 30  # the same threshold per host, and per user across hosts
@@ -35,7 +35,7 @@ Who = tuple[str, str]
 """A user and a host; "" stands for any."""
 
 
-@dataclass(slots=True)
+@mutable
 class _Failures:
     count: int = 0
     last_s: float = 0.0

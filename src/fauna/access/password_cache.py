@@ -17,14 +17,11 @@ import os
 import threading
 from collections import OrderedDict
 from collections.abc import Callable
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, Protocol
 
-from cryptography.exceptions import InvalidTag
-from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-
 from fauna.directories import write_private
+from fauna.nodes import immutable
 
 log = logging.getLogger("fauna")
 FILE: Final = "known-passwords"
@@ -44,7 +41,7 @@ class Account(Protocol):
     def passwords(self) -> tuple[str, ...]: ...
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Digests:
     """The fast digests of a password.
 
@@ -112,6 +109,9 @@ class PasswordCache:
 
     def _read(self) -> OrderedDict[tuple[str, str, str], Digests]:
         """Read the cache file.  A missing or unreadable file gives an empty cache, which refills as passwords are seen."""
+        from cryptography.exceptions import InvalidTag
+        from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
         known: OrderedDict[tuple[str, str, str], Digests] = OrderedDict()
         if self._file is None or not self._file.exists():
             return known
@@ -131,6 +131,8 @@ class PasswordCache:
         return known
 
     def _write(self, file: Path, known: OrderedDict[tuple[str, str, str], Digests]) -> None:
+        from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
         plain = json.dumps([[*key, digests.sha2.hex(), digests.native.hex()] for key, digests in known.items()]).encode()
         nonce = os.urandom(_NONCE_BYTES)
         try:

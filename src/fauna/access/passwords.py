@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-import hmac
 import secrets
 from typing import Final
 
@@ -66,6 +65,8 @@ def is_stored_password(plugin: str, text: str) -> bool:
 
 def verify_password(stored: str, password: str) -> bool:
     """Return whether `password` matches the hash `stored`, which may be of either plugin."""
+    import hmac
+
     if not stored or not password:
         return not stored and not password
     if stored.startswith("*"):

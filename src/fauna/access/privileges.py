@@ -7,16 +7,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Final, NamedTuple
 
+from fauna import deferred
 from fauna.bounded_cache import BoundedCache
+from fauna.nodes import immutable
 
 _ALLOWED_MAX: Final = 4096
 GRANT_OPTION: Final = "GRANT OPTION"
 Privileges = frozenset[str]
 NONE: Final[Privileges] = frozenset()
-_CHARACTERS: Final = re.compile(r"\\.|.", re.S)
+_CHARACTERS: Final = deferred.pattern(r"\\.|.", re.S)
 ANY_OF_ROWS: Final = ("SELECT", "INSERT", "UPDATE", "DELETE")
 
 
@@ -41,7 +43,7 @@ class RequiredPrivilege(NamedTuple):
     level: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Grants:
     """The privileges granted directly to one account or role.
 
@@ -76,7 +78,7 @@ class Grants:
             self._by_lower_name[key] = self._by_lower_name.get(key, NONE) | privileges
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class GrantedPrivileges:
     """The effective privileges of a session: those of its account, its active roles and PUBLIC.
 

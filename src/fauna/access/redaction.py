@@ -10,6 +10,7 @@ from collections.abc import Set
 from itertools import pairwise
 from typing import Final, Literal
 
+from fauna import deferred
 from fauna.catalog.schema import MASK
 from fauna.catalog.secret_names import WORD
 from fauna.errors import SqlError
@@ -34,8 +35,8 @@ Hidden = Literal["passwords", "strings", "values"]
 """The kind of literal to redact: strings in password positions, all strings, or numbers too."""
 READ_MAX: Final = 65_536
 """The maximum number of characters that are examined, and shown if anything is redacted."""
-_MAY_HAVE_PASSWORD: Final = re.compile(r"\b(?:IDENTIFIED|PASSWORD)\b", re.I)
-_HAS_ARGUMENTS: Final = re.compile(r"\A\W*EXECUTE\b", re.I)  # the prepared statement may name a secret column
+_MAY_HAVE_PASSWORD: Final = deferred.pattern(r"\b(?:IDENTIFIED|PASSWORD)\b", re.I)
+_HAS_ARGUMENTS: Final = deferred.pattern(r"\A\W*EXECUTE\b", re.I)  # the prepared statement may name a secret column
 _BEFORE_NAMES: Final = frozenset({"USER", "ROLE", "FOR", "TO", "FROM", "EXISTS"})
 _HIDDEN: Final = {"passwords": LITERALS, "strings": LITERALS - {INTEGER, DECIMAL, FLOAT}, "values": LITERALS}
 

@@ -7,7 +7,6 @@ import logging
 import os
 import ssl
 from collections.abc import Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
@@ -21,6 +20,7 @@ from fauna.access.tls_files import TlsFiles, problem_of, read_certificate
 from fauna.directories import write_private
 from fauna.encryption.private_keys import password_of, pem
 from fauna.errors import StartError
+from fauna.nodes import immutable
 
 log = logging.getLogger("fauna")
 CERTIFICATE_FILE: Final = "server-cert.pem"
@@ -30,7 +30,7 @@ _VALID_DAYS: Final = 3650
 _OWN_NAME: Final = "FaunaDB server, self-signed"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Keys:
     """The server's credentials: its certificate, and the RSA key for passwords sent without TLS."""
 

@@ -9,19 +9,20 @@ from __future__ import annotations
 
 import codecs
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import lru_cache
 from typing import Final
 
 from fauna.catalog.collation_revisions import REVISED
 from fauna.errors import error
+from fauna.nodes import immutable
 from fauna.parser.encodings import codec_of
 from fauna.parser.raw_text import raw
 
 SHOWN_BYTES: Final = 6  # of an unfit string, in messages
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Charset:
     """A character set.
 
@@ -38,7 +39,7 @@ class Charset:
     holds_all: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Collation:
     """A collation.  `pad` means that comparisons ignore trailing spaces (PAD SPACE)."""
 

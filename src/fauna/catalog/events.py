@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass
+from dataclasses import asdict
 from typing import Any
 
+from fauna.nodes import immutable
 from fauna.parser.ast.events import Status
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Event:
     """A scheduled event.
 

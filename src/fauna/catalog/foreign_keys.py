@@ -24,7 +24,6 @@ from collections.abc import Iterable, Sequence
 from typing import Final, Literal
 
 from fauna.catalog import difference
-from fauna.catalog.cascaded_values import fit_of
 from fauna.catalog.literals import quote_name, sqlite_literal
 from fauna.catalog.schema import Catalog, Column, ForeignKey, ScriptLine, Table
 from fauna.catalog.sqlite.columns import update_event
@@ -285,12 +284,16 @@ def _parent_triggers(
 
 def _misfits(parent: Table, pairs: Sequence[tuple[Column, Column]]) -> str:
     """Return the condition that the parent's new key does not fit the child's columns; "" if every key does."""
+    from fauna.catalog.cascaded_values import fit_of
+
     fits = [(fit_of(column.sql_type, mine.sql_type), held((parent, column), f"NEW.{column.physical}")) for mine, column in pairs]
     return " OR ".join([fit.refuses_sql(fit.stored_sql(new)) for fit, new in fits if fit is not None])
 
 
 def _followed(parent: Table, column: Column, mine: Column, width: int) -> str:
     """Return the value that a cascade gives the child's column.  A part of the key that has not changed keeps its spelling."""
+    from fauna.catalog.cascaded_values import fit_of
+
     new = held((parent, column), f"NEW.{column.physical}")
     fit = fit_of(column.sql_type, mine.sql_type)
     stored = new if fit is None else fit.stored_sql(new)

@@ -6,27 +6,28 @@ The conditions of `partitions` differ from that for KEY, for HASH values of 2⁶
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
+from fauna import deferred
 from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.literals import quote_name
 from fauna.catalog.partitioning import MAXVALUE, Partitioning, Place
-from fauna.catalog.partitions import GROWING, condition_of_places, first_day
 from fauna.catalog.schema import Column, Table
 from fauna.errors import unsupported
 from fauna.sqltypes import INT64_MAX, INT_BYTES, UINT64_MAX, Kind
 
 KEY_HASH: Final = "FAUNA_KEY_HASH"
 """The internal function that hashes its arguments' bytes as PARTITION BY KEY does."""
-_NAME: Final = re.compile(r"`((?:[^`]|``)+)`")
+_NAME: Final = deferred.pattern(r"`((?:[^`]|``)+)`")
 _DAYS_PAST_MONTH_MAX: Final = 3  # TO_DAYS counts February 31 as March 3
 
 
 def mariadb_condition(table: Table, places: Sequence[Place]) -> str:
     """Return the condition that MariaDB keeps a row in one of these places. Raise error 1235 if it cannot be computed."""
+    from fauna.catalog.partitions import GROWING, condition_of_places
+
     by = table.partitioning
     assert by is not None
     exact = by
@@ -48,6 +49,8 @@ def mariadb_condition(table: Table, places: Sequence[Place]) -> str:
 
 def _date_range(by: Partitioning, function: str, column: str, places: Sequence[Place]) -> list[str]:
     """Return comparisons of the column that all rows of the places satisfy, so that MariaDB need not send the other rows."""
+    from fauna.catalog.partitions import first_day
+
     first, last = min(place.at for place in places), max(place.at for place in places)
     if not first:  # the first partition has the dates without a day number, whatever their year
         return []

@@ -8,12 +8,13 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from fauna import deferred
 from fauna.catalog.schema import Column, Index, IndexPart, Table
 from fauna.errors import SqlError, error
 from fauna.sqltypes import UBIGINT_TYPE
 
 ENGINE: Final = "SEQUENCE"
-_NAME: Final = re.compile(r"seq_([0-9]+)_to_([0-9]+)(?:_step_([0-9]+))?", re.ASCII)
+_NAME: Final = deferred.pattern(r"seq_([0-9]+)_to_([0-9]+)(?:_step_([0-9]+))?", re.ASCII)
 _COLUMNS: Final = (Column("seq", 1, UBIGINT_TYPE, False),)
 _INDEXES: Final = (Index("PRIMARY", "PRIMARY", (IndexPart("seq"),)),)
 

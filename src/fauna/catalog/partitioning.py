@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
+from fauna import deferred
+from fauna.nodes import immutable
+
 MAXVALUE: Final = "MAXVALUE"
-_SUB: Final = re.compile(r"SUBPARTITION BY (LINEAR )?(HASH|KEY) \((.*)\)(?:\nSUBPARTITIONS (\d+))?", re.DOTALL)
+_SUB: Final = deferred.pattern(r"SUBPARTITION BY (LINEAR )?(HASH|KEY) \((.*)\)(?:\nSUBPARTITIONS (\d+))?", re.DOTALL)
 
 
 class Subpartition(NamedTuple):
@@ -41,7 +43,7 @@ class Place(NamedTuple):
     sub: int | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Partition:
     """A partition of a table.
 
@@ -57,7 +59,7 @@ class Partition:
     subs: tuple[Subpartition, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Partitioning:
     """A table's PARTITION BY clause.
 

@@ -7,18 +7,17 @@ SINGLE      on shard SINGLE_SHARD
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Final
 from typing import Literal as OneOf
 
 from fauna.catalog.schema import Column, Index, Table
-from fauna.catalog.shard_slots import comparison_class, may_be_hashed
 from fauna.catalog.values import keeps_values
+from fauna.nodes import immutable
 
 SINGLE_SHARD: Final = 0
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Placement:
     """A table's effective placement.  `columns` is the shard key; it is empty for the hidden row id, BROADCAST and SINGLE."""
 
@@ -39,6 +38,8 @@ def _default_key(table: Table) -> tuple[str, ...]:
     Equal keys must have equal hashes, which excludes FLOAT columns and prefixes.  Encrypted columns are excluded because a
     row's location would leak their values.
     """
+    from fauna.catalog.shard_slots import may_be_hashed
+
     key = table.primary_key
     if key is None or any(part.length is not None for part in key.parts):
         return ()
@@ -67,6 +68,8 @@ def keeps_rows_on_shards(old: Table, new: Table) -> bool:
 
 
 def _keeps_hashes(was: Column, now: Column) -> bool:
+    from fauna.catalog.shard_slots import comparison_class
+
     if was.nullable > now.nullable or was.auto_increment < now.auto_increment:  # NULL or zero is replaced
         return False
     return (

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass
+from dataclasses import asdict
 from typing import Any
 
+from fauna.nodes import immutable
 from fauna.parser.ast.policies import Command
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Policy:
     """A row policy.
 
@@ -30,7 +31,7 @@ class Policy:
         return tuple([text for text in (self.using, self.check) if text])
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RowSecurity:
     """The row-level security settings of a table.
 

@@ -9,11 +9,12 @@ import re
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
+from fauna import deferred
 from fauna.errors import error
 
 FOREVER: Final = ""
 COUNT_MAX: Final = 1_000_000_000
-_WRITTEN: Final = re.compile(r"\s*(\d+)\s+([a-z]+?)s?\s*", re.IGNORECASE | re.ASCII)
+_WRITTEN: Final = deferred.pattern(r"\s*(\d+)\s+([a-z]+?)s?\s*", re.IGNORECASE | re.ASCII)
 _SECONDS: Final = {"second": 1, "minute": 60, "hour": 3_600, "day": 86_400, "week": 604_800}
 _MONTHS: Final = {"month": 1, "year": 12}
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from collections.abc import Sequence as Sequence_
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from types import MappingProxyType
 from typing import Final
 from typing import Literal as OneOf
@@ -22,6 +22,7 @@ from fauna.catalog.partitioning import Partitioning
 from fauna.catalog.policies import RowSecurity
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.catalog.triggers import Trigger, Triggers
+from fauna.nodes import immutable
 from fauna.sqltypes import CHARS, DEFAULT_COLLATION, INTEGERS, Kind, SqlType, Stored
 
 FUNCTIONAL_PREFIX: Final = "!hidden!"
@@ -32,7 +33,7 @@ MASK: Final = "<secret>"
 Secret = OneOf["", "HASHED", "ENCRYPTED", "ENCRYPTED DETERMINISTIC"]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TypeChange:
     """A conversion of a column's values by ALTER TABLE: the new type, and the zone in which it read or made a TIMESTAMP.
 
@@ -43,7 +44,7 @@ class TypeChange:
     declared: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Column:
     """A table column.
 
@@ -108,7 +109,7 @@ class Column:
 _FILLERS: Final[Mapping[str, Stored]] = {"": None, "INTEGER": 0, "ANY": 0, "REAL": 0.0, "TEXT": "0", "BLOB": b""}
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DroppedColumn:
     """A column that an instant DROP COLUMN has left in the stored rows.
 
@@ -128,14 +129,14 @@ class DroppedColumn:
         return _FILLERS[self.required]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class IndexPart:
     column: str  # name
     length: int | None = None
     descending: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Index:
     """An index.  A primary key is named 'PRIMARY'.  `physical` is the SQLite index's name, or '' if the key is the rowid."""
 
@@ -164,7 +165,7 @@ class Index:
         return f"{self.physical}e"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ForeignKey:
     name: str
     columns: tuple[str, ...]
@@ -176,7 +177,7 @@ class ForeignKey:
     number: int = 0  # within its table: names the triggers fk<table id>_<number>_…
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Check:
     name: str
     text: str  # MariaDB's normalised text, as SHOW CREATE TABLE prints it
@@ -188,7 +189,7 @@ class Check:
         return f"CHECK ({self.text})" + ("" if self.enforced else " NOT ENFORCED")
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Table:
     """A base table.
 
@@ -285,7 +286,7 @@ class Table:
         return next((c for c in self.columns if c.auto_increment), None)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class View:
     schema: str
     name: str
@@ -303,7 +304,7 @@ class View:
     mariadb_only: str = ""  # on a cluster, MariaDB's text of the query if only MariaDB understands it
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Sequence:
     """A sequence.  Its next value is stored in the physical table `s<id>`, not in the catalog."""
 
@@ -325,7 +326,7 @@ class Sequence:
 Relation = Table | View | Sequence
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Parameter:
     """A routine parameter.
 
@@ -346,7 +347,7 @@ class Parameter:
         return self.text[:3].upper() == "ROW"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Procedure:
     """A stored procedure, or a stored function if it has the return type `returns`.
 
@@ -378,7 +379,7 @@ class Procedure:
         return "PROCEDURE" if self.returns is None else "FUNCTION"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Database:
     """A database and its objects.  `procedures`, `functions` and `events` are keyed by lower-case name.
 
@@ -462,7 +463,7 @@ def _age(found: tuple[Table, ForeignKey]) -> tuple[int, int]:
     return found[0].id, found[1].number
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Catalog:
     """An immutable version of all definitions.  `slots` maps the rows of sharded tables to shards.
 

@@ -13,11 +13,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from itertools import accumulate, groupby
 from typing import Any, Final
 
 from fauna.errors import StartError, error
+from fauna.nodes import immutable
 
 SLOT_BITS: Final = 14
 SLOTS: Final = 1 << SLOT_BITS
@@ -25,7 +26,7 @@ SHARDS_MAX: Final = 1024
 HASH_FORMAT: Final = 1  # which function from keys to slots (`shard_slots`) the rows were spread by
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SlotMap:
     """An immutable assignment of slots to shards.
 

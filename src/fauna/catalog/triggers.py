@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, replace
 from typing import Any
 
 from fauna.catalog.stored_fields import as_fields, as_stored
+from fauna.nodes import immutable
 from fauna.parser.ast.triggers import RowEvent, Time
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Trigger:
     """A trigger.
 

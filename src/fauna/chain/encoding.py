@@ -22,11 +22,11 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from hashlib import sha256
 from typing import Final, NamedTuple
 
 from fauna.errors import FaunaError
+from fauna.nodes import immutable
 from fauna.sqltypes import Stored
 
 VERSION: Final = 1
@@ -267,7 +267,7 @@ def decode_row(data: bytes, at: int = 0) -> tuple[tuple[Stored, ...], int]:
     return tuple(values), at
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Change:
     """A decoded change of a block.
 

@@ -11,24 +11,25 @@ import heapq
 import json
 import re
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import apsw
 
+from fauna import deferred
 from fauna.catalog.literals import sqlite_name
 from fauna.catalog.schema import Table
 from fauna.chain.encoding import Header, block_hash, decode_header
 from fauna.changes.event import DDL
-from fauna.changes.later_secrets import with_masks
-from fauna.changes.position import Position
 from fauna.changes.reader import ChangeSource
 from fauna.changes.transaction_events import PendingEvent, by_transaction
 from fauna.clock import parsed_us, shown
-from fauna.shard.reading_blocks import Blocks
+from fauna.nodes import immutable
 from fauna.sql.fauna_schema import COLUMNS, GTRID_COLLATION, STREAMED
 from fauna.sql.runtime.row_tables import RowCursor, RowTable
+
+if TYPE_CHECKING:
+    from fauna.shard.reading_blocks import Blocks
 
 Source = Callable[[], ChangeSource | None]
 Masked = Callable[[Table], frozenset[str]]
@@ -43,13 +44,13 @@ _OPS: Final = {
     apsw.SQLITE_INDEX_CONSTRAINT_LE: "<=",
     apsw.SQLITE_INDEX_CONSTRAINT_LT: "<",
 }
-_PLACE: Final = re.compile(r"(\d{1,9}):(\d{1,18})", re.ASCII)  # an unnamed transaction is identified as shard:height
+_PLACE: Final = deferred.pattern(r"(\d{1,9}):(\d{1,18})", re.ASCII)  # an unnamed transaction is identified as shard:height
 _BOUNDED: Final = ("shard", "height", "block", "time")
 _COST: Final = 1e9
 _AT_ONCE: Final = 256
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Bounds:
     """The inclusive bounds of a scan. A `gtrid` of None matches any transaction."""
 
@@ -148,6 +149,9 @@ def _times_of(chains: _Chains, gtrid: str, within_us: tuple[int, int]) -> list[t
 
 def _changes(masked: Masked, chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[Row]:
     """Yield the change stream's events from the first transaction within the bounds to the last."""
+    from fauna.changes.later_secrets import with_masks
+    from fauna.changes.position import Position
+
     if bounds.height == Bounds().height:
         chains.source.past.warn_of_incomplete_blocks(bounds.time_us[0], min(bounds.time_us[1], until_us))
     first_us, last_us = _LARGEST, 0

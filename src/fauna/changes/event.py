@@ -16,7 +16,6 @@ from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import type_text
 from fauna.chain.encoding import Header
 from fauna.settings import VERSION
-from fauna.sql.show.create import show_create_table
 
 CREATE: Final = "c"
 UPDATE: Final = "u"
@@ -105,6 +104,8 @@ def _common(origin: Origin, op: str, table: Table) -> dict[str, Any]:
 
 def _ddl(changes: Sequence[TableChange]) -> str | None:
     """Return equivalent DDL statements, if they are known. An ALTER TABLE is described only by its result."""
+    from fauna.sql.show.create import show_create_table
+
     statements = []
     for change in changes:
         before, after = change.before, change.after

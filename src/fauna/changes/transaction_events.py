@@ -14,8 +14,8 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
-from typing import Any, Final
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, Final
 
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import MASK, Column, Table
@@ -36,10 +36,13 @@ from fauna.chain.encoding import (
 )
 from fauna.changes import event as events
 from fauna.changes.event import TableChange, Values
-from fauna.changes.json_values import Convert, to_json
-from fauna.changes.netting import Netting
-from fauna.changes.table_definitions import TableDefinitions
+from fauna.nodes import immutable
 from fauna.sqltypes import DEFAULT_COLLATION, Kind, SqlType, Stored
+
+if TYPE_CHECKING:
+    from fauna.changes.json_values import Convert
+    from fauna.changes.netting import Netting
+    from fauna.changes.table_definitions import TableDefinitions
 
 GONE: Final = "gone"
 """The op of an event whose change retention has removed."""
@@ -50,7 +53,7 @@ _CIPHERTEXT: Final = SqlType(Kind.BLOB, 65_535, collation="binary")
 _TEXT: Final = SqlType(Kind.LONGTEXT, 4_294_967_295, collation=DEFAULT_COLLATION)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Part:
     """A transaction's block on one shard. Each call of `changes` yields its encoded changes."""
 
@@ -58,7 +61,7 @@ class Part:
     changes: Callable[[], Iterable[bytes]]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class PendingEvent:
     """An event that has not been serialized yet.
 
@@ -123,6 +126,8 @@ class TransactionEvents:
             yield replace(each, number=number, of_table=place, transaction=names[each.header.shard])
 
     def _unnumbered(self) -> Iterator[PendingEvent]:
+        from fauna.changes.netting import Netting
+
         yield from self._ddl()
         netted = self._netted()
         if not netted:
@@ -255,6 +260,8 @@ def _net(netting: Netting, part: int, change: Change, shape: RowShape) -> None:
 
 def _event_value(column: Column) -> Convert:
     """Return a column's converter. HASHED values are masked, since the reader may lack the privilege to see hashes."""
+    from fauna.changes.json_values import to_json
+
     if column.is_hashed:
         return lambda value: MASK
     if column.is_folded:  # it is in base64 already

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.values import text_of
@@ -15,12 +15,14 @@ from fauna.link.placeholders import arrange, statement_of
 from fauna.link.stored_values import TYPE_CODES, Decode, bind_all, decoder
 from fauna.link.value_types import ValueType, value_type
 from fauna.parser.lexer import NO_BACKSLASH_ESCAPES
-from fauna.parser.multi_statements import Script
 from fauna.result import OUT_PARAMETERS, LocalInfile, Result
 from fauna.scheduler.blocking_calls import BlockingCalls
 from fauna.session.fastpath.embedded_select import CachedSelect, cached_select, select_again
 from fauna.session.session import Session
 from fauna.sqltypes import BYTES, MustWait, ResultColumn, Row
+
+if TYPE_CHECKING:
+    from fauna.parser.multi_statements import Script
 
 SHAPES_MAX: Final = 1024
 SELECTS_MAX: Final = 256
@@ -71,6 +73,8 @@ class EmbeddedStatements:
             flags = (session.current_scope() if session.scope_is_old else session.scope).flags
             if params is None:
                 if self._multi_statements and ";" in sql:
+                    from fauna.parser.multi_statements import Script
+
                     texts = Script(sql, flags)
                     sql = texts.take(flags) if texts else sql
                 call, given = session.execute, (sql,)

@@ -11,8 +11,6 @@ import contextlib
 import fcntl
 import itertools
 import os
-import shutil
-import tempfile
 import time
 from pathlib import Path
 from types import TracebackType
@@ -42,6 +40,8 @@ class MemoryDirectory:
     """An empty directory that only this user can access. It is locked to show other processes that it is in use."""
 
     def __init__(self) -> None:
+        import tempfile
+
         root = _root()
         _sweep(root)
         self.path = Path(tempfile.mkdtemp(prefix=_PREFIX, dir=root))
@@ -58,6 +58,8 @@ class MemoryDirectory:
 
     def remove(self) -> None:
         """Remove the directory. Repeated calls do nothing, and a forked child leaves the removal to its parent."""
+        import shutil
+
         if self not in _made:
             return
         _made.discard(self)
@@ -76,6 +78,8 @@ def _remove_all() -> None:
 
 
 def _root() -> Path:
+    import tempfile
+
     with contextlib.suppress(OSError):
         room = os.statvfs(_IN_MEMORY)
         if room.f_bavail * room.f_frsize >= _ROOM_BYTES and os.access(_IN_MEMORY, os.W_OK | os.X_OK):
@@ -95,6 +99,8 @@ def _sweep(root: Path) -> None:
 
 
 def _remove_left(directory: Path) -> None:
+    import shutil
+
     with contextlib.suppress(OSError):
         descriptor = os.open(directory, os.O_RDONLY | os.O_CLOEXEC | os.O_NOFOLLOW | os.O_DIRECTORY)
         try:

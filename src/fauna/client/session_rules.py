@@ -8,7 +8,6 @@ from bisect import bisect_left
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
 from functools import cached_property
 from typing import Any, Final
-from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from fauna.link.exceptions import DataError
 from fauna.link.interface import Runner
@@ -82,6 +81,8 @@ class SessionRules:
         if offset := _OFFSET.fullmatch(name):
             size = timedelta(hours=int(offset[2]), minutes=int(offset[3]))
             return timezone(size if offset[1] == "+" else -size)
+        from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
         try:
             return ZoneInfo(name)
         except ZoneInfoNotFoundError, ValueError:

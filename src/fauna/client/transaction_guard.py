@@ -7,7 +7,6 @@ from typing import Any, Final
 from fauna.client.lease import refuse_if_returned
 from fauna.link.exceptions import Error, OperationalError
 from fauna.link.interface import Answer, Link
-from fauna.link.invalidation import first_keyword
 
 _CONFLICTS: Final = (1213, 1020)  # a deadlock or a conflict, and MariaDB's number for a conflict
 _COMMITS_FIRST: Final = frozenset({"CREATE", "ALTER", "DROP", "TRUNCATE", "RENAME", "GRANT", "REVOKE", "LOCK"})
@@ -41,6 +40,8 @@ class TransactionGuard:
                 self._must_ask, self._is_open = False, self._link.in_transaction
         except Error as problem:
             self._cause = problem
+            from fauna.link.invalidation import first_keyword
+
             if problem.errno in _CONFLICTS or not self._link.open:
                 self.ended = problem
             elif first_keyword(sql) in _COMMITS_FIRST:

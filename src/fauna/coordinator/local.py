@@ -11,9 +11,7 @@ from pathlib import Path
 
 from fauna.clock import Clock, SystemClock
 from fauna.coordinator import local_rows
-from fauna.coordinator.local_file import LocalFile, select
 from fauna.coordinator.protocol import Coordinator, Lease, Versioned
-from fauna.coordinator.watchers import Watchers
 from fauna.operating_system import sync_data
 
 FILE_NAME = "coordinator.db"
@@ -23,6 +21,9 @@ class LocalCoordinator(Coordinator):
     """A coordinator in a local file. Epochs are stored; lease holders are not, since they all end with this process."""
 
     def __init__(self, directory: Path, *, clock: Clock | None = None, sync: Callable[[int], None] = sync_data) -> None:
+        from fauna.coordinator.local_file import LocalFile
+        from fauna.coordinator.watchers import Watchers
+
         self._clock = clock or SystemClock()
         self.file = LocalFile(directory / FILE_NAME, sync)
         self._lock = threading.Lock()  # guards the fields below
@@ -38,11 +39,15 @@ class LocalCoordinator(Coordinator):
     # ── values ──
 
     def read(self, name: str) -> Versioned | None:
+        from fauna.coordinator.local_file import select
+
         with self.file.locked() as connection:
             rows = select(connection, "SELECT value, version FROM entries WHERE name = ?", (name,))
         return Versioned(*rows[0]) if rows else None
 
     def _compare_and_set(self, name: str, version: int, value: bytes) -> Versioned | None:
+        from fauna.coordinator.local_file import select
+
         with self.file.transaction() as connection:
             rows = select(connection, "SELECT version FROM entries WHERE name = ?", (name,))
             if version != (rows[0][0] if rows else 0):
@@ -57,6 +62,8 @@ class LocalCoordinator(Coordinator):
     # ── leases ──
 
     def _acquire_lease(self, name: str, holder: str, duration_s: float) -> Lease | None:
+        from fauna.coordinator.local_file import select
+
         with self._lock:
             current = self._living(name)
             if current is not None and current.holder != holder:

@@ -11,10 +11,10 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Final
 
 from fauna.errors import FaunaError, SqlError
+from fauna.nodes import immutable
 
 # A ZooKeeper node holds at most 1 MiB, including some overhead.
 VALUE_BYTES_MAX: Final = 1_000_000
@@ -23,7 +23,7 @@ LEASE_S_MIN: Final = 0.1
 LEASE_S_MAX: Final = 3600.0
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Versioned:
     """A value with its version, which is at least 1, only increases and is otherwise implementation-defined."""
 
@@ -31,7 +31,7 @@ class Versioned:
     version: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Lease:
     """A lease, whose `epoch` is higher than that of every earlier lease of `name`.
 

@@ -12,11 +12,10 @@ from fauna.catalog.retention import FOREVER, retention_of
 from fauna.catalog.schema import Check, Column, Table, View
 from fauna.catalog.sqlite.encrypted_columns import json_check
 from fauna.catalog.values import implicit_default
-from fauna.ddl import drop, foreign_keys, hashed_columns, keys, partitions, policies
+from fauna.ddl import foreign_keys, hashed_columns, keys, policies
 from fauna.ddl.column_definition import define_column, moved_columns
 from fauna.ddl.column_revisions import in_revision_of_database
 from fauna.ddl.ddl_work import DdlWork
-from fauna.ddl.dependencies import uses_of
 from fauna.ddl.draft import Draft, finish
 from fauna.ddl.placement_clause import place
 from fauna.ddl.sqlite import tables
@@ -58,6 +57,8 @@ def create_table(work: DdlWork, statement: ast.CreateTable) -> None:
 
 def _check_replacement(work: DdlWork, statement: ast.CreateTable, schema: str) -> None:
     """Refuse to make a table out of the one that it replaces."""
+    from fauna.ddl.dependencies import uses_of
+
     name = statement.table.name
     if statement.if_not_exists:
         raise error("WRONG_USAGE", "OR REPLACE", "IF NOT EXISTS")
@@ -87,6 +88,8 @@ def _make_room(work: DdlWork, statement: ast.CreateTable, schema: str) -> bool:
         if isinstance(existing, View):
             raise error("IT_IS_A_VIEW", f"{schema}.{name}")
         raise error("TABLE_NAME_NOT_BASE", schema, name)
+    from fauna.ddl import drop
+
     drop.check_unreferenced(work, existing, ())
     work.drop(existing)
     return True
@@ -146,6 +149,8 @@ def _defined(work: DdlWork, statement: ast.CreateTable, schema: str) -> tuple[Ta
     hashed_columns.note_passwords(draft.columns, work.notes)
     table = finish(draft, work.catalog, work.context, work.notes)
     if isinstance(options.partition_by, PartitionBy):
+        from fauna.ddl import partitions
+
         table = partitions.partitioned(table, options.partition_by, work.context)
     return policies.with_options(table, options, work.context), options.auto_increment or 1
 

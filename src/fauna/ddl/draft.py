@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Final
 
 from fauna.catalog.expressions import (
@@ -23,6 +23,7 @@ from fauna.ddl.keys import Key
 from fauna.ddl.planned import DdlContext, Notes
 from fauna.ddl.sqlite import fulltext_keys
 from fauna.errors import error
+from fauna.nodes import mutable
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.expressions.functions import must_be_built_in
@@ -33,7 +34,7 @@ ROW_BYTES_MAX: Final = 65_535
 _QUALIFIED: Final = "`.`"  # in the text of an expression that names a table
 
 
-@dataclass(slots=True)
+@mutable
 class Draft:
     """A table definition under construction.
 

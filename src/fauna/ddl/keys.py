@@ -6,13 +6,14 @@ The order is MariaDB's: PRIMARY, unique keys without nullable parts, other uniqu
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Final, Literal
 
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Column, Index, IndexPart
 from fauna.ddl.planned import Notes
 from fauna.errors import error, unsupported
+from fauna.nodes import immutable
 from fauna.parser import ast
 from fauna.sql.collation_clause import bytes_per_character
 from fauna.sql.runtime.declared import GEOMETRIES
@@ -26,7 +27,7 @@ SPATIAL_BYTES: Final = 32  # the size of a bounding rectangle
 Kinds = Literal["PRIMARY", "UNIQUE", "INDEX", "FULLTEXT", "SPATIAL"]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Key:
     """A key being defined.
 

@@ -13,12 +13,10 @@ parents and their children.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
+from fauna import deferred
 from fauna.catalog.schema import Catalog
-from fauna.ddl import create_table, databases, drop, events, policies, procedures, sequences, triggers, views
-from fauna.ddl.ddl_work import DdlWork
-from fauna.ddl.planned import DdlContext, DdlPlan
 from fauna.errors import unsupported
 from fauna.parser import ast
 from fauna.parser.ast import events as event_ast
@@ -26,47 +24,49 @@ from fauna.parser.ast import policies as policy_ast
 from fauna.parser.ast import triggers as trigger_ast
 from fauna.parser.ast.routines import AlterRoutine
 
+if TYPE_CHECKING:
+    from fauna.ddl.ddl_work import DdlWork
+    from fauna.ddl.planned import DdlContext, DdlPlan
 
-def _alter(work: DdlWork, statement: ast.AlterTable | ast.RenameTable) -> None:
-    from fauna.ddl import alter_table  # on first use, which keeps it out of an idle server's memory
 
-    if isinstance(statement, ast.AlterTable):
-        alter_table.alter_table(work, statement)
-    else:
-        alter_table.rename_tables(work, statement)
+def _planner(module: str, function: str) -> Callable[[DdlWork, Any], None]:
+    """Return a function from a module of this package, which is imported on first use."""
+    return deferred.function(f"fauna.ddl.{module}", function)
 
 
 _PLANNERS: Final[dict[type[ast.Statement], Callable[[DdlWork, Any], None]]] = {
-    ast.CreateTable: create_table.create_table,
-    ast.AlterTable: _alter,
-    ast.DropTable: drop.drop_tables,
-    ast.TruncateTable: drop.truncate_table,
-    ast.RenameTable: _alter,
-    ast.CreateView: views.create_view,
-    ast.DropView: views.drop_views,
-    ast.CreateDatabase: databases.create_database,
-    ast.AlterDatabase: databases.alter_database,
-    ast.DropDatabase: databases.drop_database,
-    ast.CreateSequence: sequences.create_sequence,
-    ast.DropSequence: sequences.drop_sequences,
-    ast.CreateProcedure: procedures.create_routine,
-    ast.DropProcedure: procedures.drop_routine,
-    AlterRoutine: procedures.alter_routine,
-    trigger_ast.CreateTrigger: triggers.create_trigger,
-    trigger_ast.DropTrigger: triggers.drop_trigger,
-    event_ast.CreateEvent: events.create_event,
-    event_ast.AlterEvent: events.alter_event,
-    event_ast.DropEvent: events.drop_event,
-    policy_ast.CreatePolicy: policies.create_policy,
-    policy_ast.AlterPolicy: policies.alter_policy,
-    policy_ast.DropPolicy: policies.drop_policy,
-    policy_ast.SetGrantees: policies.set_grantees,
+    ast.CreateTable: _planner("create_table", "create_table"),
+    ast.AlterTable: _planner("alter_table", "alter_table"),
+    ast.DropTable: _planner("drop", "drop_tables"),
+    ast.TruncateTable: _planner("drop", "truncate_table"),
+    ast.RenameTable: _planner("alter_table", "rename_tables"),
+    ast.CreateView: _planner("views", "create_view"),
+    ast.DropView: _planner("views", "drop_views"),
+    ast.CreateDatabase: _planner("databases", "create_database"),
+    ast.AlterDatabase: _planner("databases", "alter_database"),
+    ast.DropDatabase: _planner("databases", "drop_database"),
+    ast.CreateSequence: _planner("sequences", "create_sequence"),
+    ast.DropSequence: _planner("sequences", "drop_sequences"),
+    ast.CreateProcedure: _planner("procedures", "create_routine"),
+    ast.DropProcedure: _planner("procedures", "drop_routine"),
+    AlterRoutine: _planner("procedures", "alter_routine"),
+    trigger_ast.CreateTrigger: _planner("triggers", "create_trigger"),
+    trigger_ast.DropTrigger: _planner("triggers", "drop_trigger"),
+    event_ast.CreateEvent: _planner("events", "create_event"),
+    event_ast.AlterEvent: _planner("events", "alter_event"),
+    event_ast.DropEvent: _planner("events", "drop_event"),
+    policy_ast.CreatePolicy: _planner("policies", "create_policy"),
+    policy_ast.AlterPolicy: _planner("policies", "alter_policy"),
+    policy_ast.DropPolicy: _planner("policies", "drop_policy"),
+    policy_ast.SetGrantees: _planner("policies", "set_grantees"),
 }
 DDL_STATEMENTS: Final = tuple(_PLANNERS)
 
 
 def plan_ddl(statement: ast.Statement, catalog: Catalog, context: DdlContext) -> DdlPlan:
     """Return the plan for a DDL statement, or raise MySQL's error if it is not allowed or not possible."""
+    from fauna.ddl.ddl_work import DdlWork
+
     planner = _PLANNERS.get(type(statement))
     if planner is None:
         raise unsupported(type(statement).__name__)

@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
-from typing import NamedTuple, Protocol
+from dataclasses import field
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from fauna.catalog.schema import TEMPORARY_IDS, Catalog, Column, ScriptLine, Secret, Table
 from fauna.errors import CONDITIONS
+from fauna.nodes import immutable
 from fauna.parser import ast
 from fauna.parser.ast.accounts import AccountName
 from fauna.plan.context import Warning_
-from fauna.shard.shadow import ShadowPlan
 from fauna.sql.fulltext.words import Rules
 from fauna.sqltypes import DEFAULT_COLLATION, SqlType, Stored
+
+if TYPE_CHECKING:
+    from fauna.shard.shadow import ShadowPlan
 
 Temporaries = Mapping[tuple[str, str], Table]
 STRICT_MODES = frozenset({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"})
@@ -36,7 +39,7 @@ class SelectedColumn(NamedTuple):
     origin: Column | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DefinerPrivileges:
     """Callbacks for the privilege checks and account lookups that DDL planning needs.
 
@@ -65,7 +68,7 @@ def _no_value(expr: ast.Expr) -> tuple[SqlType, Stored]:
     raise AssertionError("the definition has no expressions")
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DdlContext:
     """The session state and the SQL-layer functions that DDL planning needs.
 
@@ -132,7 +135,7 @@ class DdlContext:
         return bool(STRICT_MODES & self.sql_mode)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OrderedCopy:
     """A copy of `old` to the table with the id `copy`, whose order matters if a row meets the SQLite `condition`."""
 
@@ -148,7 +151,7 @@ class OnlineCopy(NamedTuple):
     shadow: Callable[[int], ShadowPlan]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DdlPlan:
     """The plan of a DDL statement.
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.expressions import has_subquery, with_bare_columns, with_json_type
 from fauna.catalog.literals import NAME_MAX
@@ -14,14 +14,15 @@ from fauna.catalog.schema import Catalog, Column, Table, View
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.encrypted_columns import must_decrypt_for_policy
 from fauna.ddl.planned import DdlContext
-from fauna.ddl.qualified_names import OWN_TABLE, Owners, owners_of_names, with_changed_names, with_qualified_names
 from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast, parse
 from fauna.parser.ast.accounts import UNSAID, AccountName
 from fauna.parser.ast.policies import AlterPolicy, CreatePolicy, DropPolicy, SetGrantees
 from fauna.parser.cte_scope import with_database
 from fauna.parser.trees import rebuilt, replaced, walk
-from fauna.sql.show.policies import fits_comment
+
+if TYPE_CHECKING:
+    from fauna.ddl.qualified_names import Owners
 
 POLICIES_MAX: Final = 256  # of a table
 
@@ -175,6 +176,8 @@ def _defined(table: Table, statement: CreatePolicy, to: tuple[tuple[str, str], .
 
 def _dumpable(policy: Policy, before: Policy | None = None) -> Policy:
     """Return the policy. Raise error 1235 if it gains a name that would end its comment in SHOW CREATE TABLE."""
+    from fauna.sql.show.policies import fits_comment
+
     if not fits_comment(policy) and (before is None or fits_comment(before)):
         raise unsupported("a row policy with comment delimiters in a name; remove /* and */ from the name")
     return policy
@@ -258,6 +261,8 @@ def qualify_names(work: DdlWork, altered: ast.TableName) -> None:
 
 
 def _with_qualified_names(work: DdlWork, table: Table, policies: Iterable[Policy]) -> tuple[Policy, ...]:
+    from fauna.ddl.qualified_names import with_qualified_names
+
     return _rewritten(policies, partial(with_qualified_names, work.catalog, table), work.context)
 
 
@@ -304,6 +309,8 @@ def _with_own_names(
 ) -> tuple[Policy, ...]:
     """Rewrite the names that refer to the table's columns; refuse if such a name may refer to something else."""
 
+    from fauna.ddl.qualified_names import OWN_TABLE, with_changed_names
+
     def change(policy: Policy, name: ast.Name, owners: Owners) -> ast.Name:
         if OWN_TABLE not in owners or rename(name.parts) == name.parts:
             return name
@@ -339,6 +346,8 @@ def _must_keep_owners(old: Table, old_catalog: Catalog, new: Table, new_catalog:
     """Refuse a change that moves a name in the table's policies to another source.
 
     A name may lose its column, because the policy then fails, and may get it back from a subquery's table."""
+    from fauna.ddl.qualified_names import OWN_TABLE, owners_of_names
+
     for policy, changed in zip(old.row_security.policies, new.row_security.policies, strict=True):
         for then, now in zip(_conditions([policy], context), _conditions([changed], context), strict=True):
             pairs = zip(owners_of_names(old_catalog, old, then), owners_of_names(new_catalog, new, now), strict=True)

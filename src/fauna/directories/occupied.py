@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import os
-import re
 from pathlib import Path
 from typing import Final
 
+from fauna import deferred
 from fauna.directories.roles import must_not_be_data_node
 from fauna.directories.staging import must_not_be_restoring
 from fauna.errors import StartError
@@ -18,7 +18,7 @@ _OTHERS: Final = {
 }  # fmt: skip
 # Files that may be present before the database exists: certificates, settings, file system entries and leftovers of a first
 # start.
-_HARMLESS: Final = re.compile(
+_HARMLESS: Final = deferred.pattern(
     r"\..*|lost\+found|faunadb\.toml|.*\.(?:pem|crt|key)|LOCK|known-passwords|encryption\.json|follower\.db.*|shard-\d+\.db.*|"
     r"rekeying|rekeyed|(?:owner|mysql)\.sock|PLAIN|.*\.new"
 )

@@ -10,17 +10,12 @@ from __future__ import annotations
 
 import json
 import os
-from dataclasses import dataclass, field
+from dataclasses import field
 from pathlib import Path
 from typing import Any, Final
 
-from cryptography.exceptions import InvalidTag
-from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-from cryptography.hazmat.primitives.kdf.hkdf import HKDF
-from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
-
 from fauna.errors import StartError
+from fauna.nodes import immutable
 
 FILE: Final = "encryption.json"
 _FORMAT: Final = 1
@@ -32,7 +27,7 @@ _SCRYPT: Final = {"n": 1 << 15, "r": 8, "p": 3}
 _SCRYPT_BYTES_MAX: Final = 1 << 30
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DirectoryKey:
     """The keys of a data directory: `files` encrypts its files; `given` is the owner's key, which also encrypts its backups."""
 
@@ -58,11 +53,16 @@ class DirectoryKey:
         return self._derived(b"joining")
 
     def _derived(self, what: bytes) -> bytes:
+        from cryptography.hazmat.primitives import hashes
+        from cryptography.hazmat.primitives.kdf.hkdf import HKDF
+
         return HKDF(hashes.SHA256(), _KEY_BYTES, None, b"FaunaDB: " + what).derive(self.files)
 
 
 def new_key(given: bytes) -> tuple[DirectoryKey, bytes]:
     """Return a new random file key and the content of `encryption.json` for it."""
+    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
     key = DirectoryKey(os.urandom(_KEY_BYTES), given)
     salt, nonce = os.urandom(_KEY_BYTES), os.urandom(_NONCE_BYTES)
     wrapped = AESGCM(_wrapping(given, salt, _SCRYPT)).encrypt(nonce, key.files, _PURPOSE)
@@ -72,6 +72,9 @@ def new_key(given: bytes) -> tuple[DirectoryKey, bytes]:
 
 def read_key(directory: Path, given: bytes) -> DirectoryKey:
     """Unwrap the directory's key; raise StartError if the given key is wrong or the file is damaged."""
+    from cryptography.exceptions import InvalidTag
+    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
     path = directory / FILE
     try:
         found = json.loads(path.read_bytes())
@@ -105,4 +108,6 @@ def _check(parameters: dict[str, Any]) -> None:
 
 
 def _wrapping(given: bytes, salt: bytes, parameters: dict[str, Any]) -> bytes:
+    from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
+
     return Scrypt(salt, _KEY_BYTES, parameters["n"], parameters["r"], parameters["p"]).derive(given)

@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import shlex
-import subprocess
-from dataclasses import dataclass, field
+from dataclasses import field
 from pathlib import Path
 from typing import Final
 
 from fauna.errors import StartError
+from fauna.nodes import immutable
 
 BYTES_MAX: Final = 4096
 """The maximum length of a key; longer input is assumed not to be a key."""
 _COMMAND_S: Final = 30
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class KeySource:
     """A key source: at most one of file, command and text. Any bytes are a valid key; a trailing newline is not part of it."""
 
@@ -56,6 +56,8 @@ def content_of(path: Path, what: str) -> bytes:
 
 def output_of(command: str, setting: str) -> bytes:
     """Run a command without a shell and return its output. An error quotes only its standard error."""
+    import subprocess
+
     try:
         words = shlex.split(command)
         done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, timeout=_COMMAND_S, check=False)

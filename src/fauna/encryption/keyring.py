@@ -7,7 +7,6 @@ encryption.
 from __future__ import annotations
 
 import os
-import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -111,6 +110,8 @@ def _not_encrypted(directory: Path) -> StartError:
 @contextmanager
 def scratch_directory(prefix: str, within: Path | None = None) -> Iterator[Path]:
     """Yield a temporary directory whose databases are encrypted with a random key that is never stored."""
+    import tempfile
+
     with tempfile.TemporaryDirectory(prefix=prefix, dir=within) as name:
         place = os.path.realpath(name)
         _keys[place] = DirectoryKey(os.urandom(32), b"")

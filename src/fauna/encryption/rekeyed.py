@@ -10,7 +10,6 @@ A `PLAIN` marker among the files means that the directory is no longer encrypted
 from __future__ import annotations
 
 import os
-import shutil
 from pathlib import Path
 from typing import Final
 
@@ -24,6 +23,8 @@ PLAIN: Final = "PLAIN"
 
 def begin(directory: Path) -> Path:
     """Create and return the directory for the new files, which are written there under their final names."""
+    import shutil
+
     place = directory / UNFINISHED
     shutil.rmtree(place, ignore_errors=True)
     place.mkdir(mode=0o700)
@@ -56,5 +57,10 @@ def finish(directory: Path) -> None:
         if (place / PLAIN).exists():
             (directory / directory_key.FILE).unlink(missing_ok=True)
             sync_directory(directory)
+        import shutil
+
         shutil.rmtree(place)
-    shutil.rmtree(directory / UNFINISHED, ignore_errors=True)
+    if (directory / UNFINISHED).exists():
+        import shutil
+
+        shutil.rmtree(directory / UNFINISHED, ignore_errors=True)

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
 from typing import Any, Final
 
 from fauna.execute.run import Args, Run
+from fauna.nodes import immutable
 from fauna.plan.parameters import BuildOne, Supply
 from fauna.sqltypes import Stored
 
@@ -18,7 +18,7 @@ Piece = tuple[list[Any], list[Leftovers]]
 """Consecutive rows, and the leftovers of each.  A complete row is a tuple, and one with gaps is a list."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class BulkRows:
     """The rows of a bulk INSERT, as stored values.
 
@@ -62,7 +62,7 @@ class BulkRows:
                 context.row += 1
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class FileRows:
     """The arguments of the rows of LOAD DATA.
 

@@ -9,11 +9,10 @@ from collections.abc import Callable
 from contextlib import closing
 from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import apsw
 
-from fauna.access.secrets.value_ciphers import equal_part
 from fauna.catalog.sqlite.columns import SAME_SECRET
 from fauna.clock import HybridClock
 from fauna.directories import sync_directory
@@ -31,7 +30,6 @@ from fauna.shard.sqlite.library import must_be_usable, must_encrypt
 from fauna.shard.sqlite.scratch import SqliteScratch
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import Callbacks, SqliteShard
-from fauna.shard.sqlite.stored_columns import StoredColumns
 from fauna.shard.sqlite.transactions.engine import Engine as Engine  # noqa: PLC0414 (exported)
 from fauna.shard.sqlite.transactions.transaction import Transaction as Transaction  # noqa: PLC0414 (exported)
 from fauna.shard.sqlite.without_tables import WithoutTables
@@ -52,6 +50,9 @@ from fauna.sql.runtime.percentiles import register_percentiles
 from fauna.sql.runtime.saved_values import register_saved_values
 from fauna.sql.runtime.statement_callbacks import register_statement_callbacks
 from fauna.sqltypes import Stored
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.stored_columns import StoredColumns
 
 COMPILER: Final = Compiler(SqliteDialect())
 """The compiler shared by all shards."""
@@ -100,10 +101,14 @@ def configure(connection: apsw.Connection) -> None:
 
 def equal_key(collation: str, text: str) -> Stored:
     """Return a key that is equal exactly for texts that are equal in `collation`."""
+    from fauna.access.secrets.value_ciphers import equal_part
+
     return equal_part(text) if collation == SAME_SECRET else casefold_key(collation)(text)
 
 
 def _compare_secrets(one: str, other: str) -> int:
+    from fauna.access.secrets.value_ciphers import equal_part
+
     one, other = equal_part(one), equal_part(other)
     return (one > other) - (one < other)
 
@@ -148,6 +153,8 @@ def scratches(configure: Configure) -> ScratchPool:
 
 def stored_columns() -> StoredColumns:
     """Return the helper that determines which columns of a table are stored in its rows."""
+    from fauna.shard.sqlite.stored_columns import StoredColumns
+
     return StoredColumns(configure)
 
 

@@ -7,22 +7,24 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Executor, Future, wait
 from contextlib import closing, nullcontext
-from dataclasses import dataclass
 from functools import partial
 from threading import Lock
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError, error
+from fauna.nodes import immutable
 from fauna.plan.context import StatementContext, using
 from fauna.plan.distribution import FIRST_ROWS, KEYS, SIZE, Gather, Lookup
-from fauna.plan.fetch_order import Fetch, TableEstimate, cheapest_fetch, next_to_fetch
 from fauna.plan.parameters import ShardStatement, Supply
 from fauna.plan.steps import GatherFrom
 from fauna.shard.interrupt import Watch
 from fauna.shard.scratch import Scratch
 from fauna.shard.shard import Params, Rows
 from fauna.sqltypes import Row, Stored
+
+if TYPE_CHECKING:
+    from fauna.plan.fetch_order import Fetch, TableEstimate
 
 BATCH_ROWS: Final = 1024
 BATCH_KEYS: Final = 2000
@@ -40,7 +42,7 @@ Read = Callable[[int, ShardStatement, Params], Rows]
 """A function from (shard, statement, parameters) to rows."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Fetched:
     """The statistics of one fetch, for EXPLAIN ANALYZE.  lookups: the ones that were used, each with its number of keys."""
 
@@ -52,7 +54,7 @@ class Fetched:
     first_rows: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Run:
     """A single execution of a distributed query.  noted: collects fetch statistics.  read_past: like `read`, on other
     connections.
@@ -128,6 +130,8 @@ class Gathering:
         self._optimize([each.gather for each in gathers])
 
     def _one_after_another(self, pending: list[tuple[GatherFrom, Params]]) -> None:
+        from fauna.plan.fetch_order import next_to_fetch
+
         fetches = [self._cheapest(placed) for placed, _ in pending]
         while pending:
             place = next_to_fetch([(placed.gather, fetches[at]) for at, (placed, _) in enumerate(pending)], self._estimate)
@@ -140,6 +144,8 @@ class Gathering:
                     fetches[at] = self._cheapest(other, fetches[at].rows)
 
     def _estimate(self, table: Table) -> TableEstimate:
+        from fauna.plan.fetch_order import TableEstimate
+
         found = self._estimates.get(table.id)
         if found is None:
             found = self._run.supply(f"{SIZE}{table.id}")
@@ -150,6 +156,8 @@ class Gathering:
 
     def _cheapest(self, placed: GatherFrom, rows: float = 0.0) -> Fetch:
         """Choose how to fetch a gather now.  rows: the estimate so far."""
+        from fauna.plan.fetch_order import cheapest_fetch
+
         counts: dict[int, int] = {}
         for place, lookup in enumerate(placed.gather.lookups):
             source_rows = self._counts.get(lookup.source)

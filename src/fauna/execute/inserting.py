@@ -20,7 +20,6 @@ from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_numbering import BEFORE_NUMBERING, RowNumbering
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
 from fauna.execute.run import Args, Counts, Run, find_row, replaced, upsert_affected, whole_row
-from fauna.execute.source_rows import selected_rows
 from fauna.execute.triggers import has_any
 from fauna.execute.unique_keys import Taken, as_stored, claim, first_conflicting_shard, probe_batch
 from fauna.execute.writing import delete_row, depends_on_row, is_ignorable, update_row
@@ -77,6 +76,8 @@ def _evaluated(run: Run, program: RowProgram, args: Args) -> Row:
 
 
 def _queried(run: Run, plan: InsertPlan, args: Args, opened: list[Rows]) -> Iterator[Row]:
+    from fauna.execute.source_rows import selected_rows
+
     assert plan.selected is not None
     context = run.context
     for number, row in enumerate(selected_rows(run, plan, plan.selected, args, opened), 1):

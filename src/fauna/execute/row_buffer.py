@@ -5,12 +5,14 @@ from __future__ import annotations
 import marshal
 from collections.abc import Callable, Iterator
 from itertools import islice
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.shard import Rows
-from fauna.shard.spool import Spool
 from fauna.sqltypes import Row
+
+if TYPE_CHECKING:
+    from fauna.shard.spool import Spool
 
 _IN_MEMORY_MAX: Final = 1_000
 _BYTES_IN_MEMORY_MAX: Final = 4 << 20
@@ -26,6 +28,8 @@ class RowBuffer:
     __slots__ = ("_few", "_rest")
 
     def __init__(self, fetch: Callable[[int], list[Row]]) -> None:
+        from fauna.shard.spool import Spool
+
         self._few: list[Row] = []
         self._rest: Spool | None = None
         count, held = 1, 0

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
 from typing import Any, Protocol
 
 from fauna.catalog.placement import placement_of
@@ -15,6 +14,7 @@ from fauna.execute.engine import COMPILER
 from fauna.execute.row_ids import RowIds
 from fauna.execute.triggers import Fire, no_triggers
 from fauna.ir.row_statements import ReadRow
+from fauna.nodes import mutable
 from fauna.plan.context import StatementContext
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement, Supply
@@ -77,7 +77,7 @@ class UniqueProbes(Protocol):
         ...
 
 
-@dataclass(slots=True)
+@mutable
 class Run:
     """The context of one execution of a write plan.
 

@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Executor
 from contextlib import closing
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from itertools import islice
 from operator import itemgetter
 from typing import Final, Protocol
@@ -22,6 +22,7 @@ from fauna.execute.gathering import Gathering, with_values
 from fauna.execute.gathering import Read as Read
 from fauna.execute.gathering import Run as Run
 from fauna.execute.table_sizes import EstimateCache
+from fauna.nodes import immutable
 from fauna.plan.context import this_thread
 from fauna.plan.distribution import FirstRows, Gather
 from fauna.plan.parameters import ShardStatement
@@ -46,7 +47,7 @@ class WithoutTables(Protocol):
     def close(self) -> None: ...
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class QueryResources:
     """The resources that queries need besides shards.
 

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.literals import chained
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Table
-from fauna.plan.fetch_order import TableEstimate
-from fauna.shard.statistics import TableStatistics
+from fauna.nodes import immutable
 from fauna.sqltypes import Stored
+
+if TYPE_CHECKING:
+    from fauna.plan.fetch_order import TableEstimate
+    from fauna.shard.statistics import TableStatistics
 
 Read = Callable[[str, Sequence[Stored]], Sequence[Sequence[Any]]]
 
@@ -27,7 +29,7 @@ _ESTIMATES_MAX: Final = 1024
 _ESTIMATE_AGE_S: Final = 5.0
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TableSize:
     rows: int
     data_bytes: int
@@ -49,6 +51,8 @@ class EstimateCache:
 
 def estimate_of(table: Table, rows: float, shards: int, statistics: TableStatistics) -> TableEstimate:
     """Return the estimate of a table with so many rows on so many shards.  statistics: those of one shard."""
+    from fauna.plan.fetch_order import TableEstimate
+
     distinct: dict[str, float] = {}
     for index in table.indexes:
         column = table.by_name[index.parts[0].column.lower()]

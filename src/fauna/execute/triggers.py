@@ -15,7 +15,6 @@ from fauna.errors import error
 from fauna.parser.ast.triggers import RowEvent, Time
 from fauna.plan.context import StatementContext
 from fauna.plan.parameters import Supply
-from fauna.sql.bind.expressions.assignment import cut_to
 from fauna.sqltypes import Kind, Stored
 
 RowValues = MutableMapping[str, Stored]
@@ -53,6 +52,8 @@ def settle_nulls(
     """Enforce NOT NULL after the triggers have run.  names: the written columns; undefaulted: those that were not given and
     have no default.
     """
+    from fauna.sql.bind.expressions.assignment import cut_to
+
     for name in names:
         column = table.by_name[name]
         if row[name] is not None or column.nullable:

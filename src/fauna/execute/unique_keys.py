@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from contextlib import closing
-from dataclasses import dataclass
 
 from fauna.catalog.schema import Table
 from fauna.execute.engine import equal_key
 from fauna.execute.run import Probe, Run
+from fauna.nodes import immutable
 from fauna.plan.placement import CrossShardKey
 from fauna.shard.engine_errors import UniqueViolation
 from fauna.shard.searches import key_prefix
@@ -22,7 +22,7 @@ _Wanted = tuple[CrossShardKey, list[Stored], Hashable]
 """A key, its values and its row lock key."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Taken:
     """A key conflict: `shard` has a row with the same value of `key`."""
 

@@ -19,7 +19,6 @@ import apsw
 from fauna.errors import FaunaError
 from fauna.execute.engine import configure
 from fauna.shard.sealed_images import read_image, remove_image
-from fauna.shard.sqlite.copying import copy_file, must_have_room
 
 PART_BYTES: Final = 1 << 20
 _PREFIX: Final = "follower-copy-"
@@ -62,6 +61,8 @@ class FileCopies:
             raise
 
     def _made(self, shard: Shard, on_progress: Callable[[int, int], None]) -> IO[bytes]:
+        from fauna.shard.sqlite.copying import copy_file, must_have_room
+
         must_have_room(shard.path, self._directory)
         path = self._directory / f"{_PREFIX}{shard.number}"
         try:

@@ -13,15 +13,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import apsw
 
 from fauna.errors import StartError
-from fauna.follow.blocks import Block
 from fauna.operating_system import SQLITE_FULL_SYNC
 from fauna.shard.data_directory import FOLLOWER_FILE
 from fauna.shard.sqlite_files import connect, engine_transaction
+
+if TYPE_CHECKING:
+    from fauna.follow.blocks import Block
 
 FILE: Final = FOLLOWER_FILE
 _BUSY_TIMEOUT_MS: Final = 10_000
@@ -89,6 +91,8 @@ class Inbox:
 
     def pending(self) -> list[Block]:
         """Return the batch that was stored last."""
+        from fauna.follow.blocks import Block
+
         rows = self._connection.execute("SELECT header, payload FROM fauna_inbox").fetchall()
         return [Block.of(bytes(header), bytes(payload)) for header, payload in rows]  # type: ignore[arg-type]
 

@@ -9,7 +9,6 @@ underscore, only as row["keys"].  Of two columns with one name, the first is fou
 
 from __future__ import annotations
 
-import difflib
 import itertools
 from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache
@@ -57,6 +56,8 @@ class Row(tuple[Any, ...]):
         return type(self)(values)
 
     def _unknown(self, name: str) -> str:
+        import difflib
+
         near = difflib.get_close_matches(name, self._fields, n=1)
         return f"no column {name!r}" + (f"; did you mean {near[0]!r}?" if near else f" in {', '.join(self._fields)}")
 

@@ -31,7 +31,7 @@ from typing import Final
 
 from fauna.errors import error
 from fauna.nodes import immutable
-from fauna.parser import lexer, routine_bodies
+from fauna.parser import lexer
 from fauna.parser.ast import Expr, RowType, Statement, TypeName
 from fauna.parser.core import OR, Stream
 from fauna.parser.expressions import operation
@@ -123,6 +123,8 @@ def _read[T](p: Stream, rule: Callable[[Stream], T]) -> T:
 
 def parse_body(text: str, mode: int = 0) -> Statement:
     """Parse the body of a routine, a trigger or an event from its text in the catalog."""
+    from fauna.parser import routine_bodies
+
     p = Stream(text, int(mode), nested_query, operation, statement)
     p.markers_allowed = False
     found = _read(p, routine_bodies.body)
@@ -142,6 +144,8 @@ def parse_type(text: str) -> TypeName:
 
 def parse_row_type(text: str, mode: int) -> RowType:
     """Parse the ROW type of a parameter from its text in the catalog."""
+    from fauna.parser import routine_bodies
+
     return _read(Stream(text, int(mode), nested_query, operation, statement), routine_bodies.row_type)
 
 

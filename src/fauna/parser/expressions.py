@@ -79,7 +79,6 @@ from fauna.parser.lexer import (
 )
 from fauna.parser.names import any_word, identifier, identifier_after_dot, table_name
 from fauna.parser.parentheses import at_query
-from fauna.parser.temporal_literals import has_parts_of
 
 MARKERS_MAX: Final = 65_535  # a packet counts them in 16 bits
 LITERAL_KINDS: Final = {
@@ -554,6 +553,8 @@ _BRACES: Final = {"D": LiteralKind.DATE, "T": LiteralKind.TIME, "TS": LiteralKin
 
 def _braces(p: Stream) -> Expr:
     """Parse an ODBC escape such as {d '2020-01-01'}. Any other {word expr}, or a text of another form, is just the expression."""
+    from fauna.parser.temporal_literals import has_parts_of
+
     p.expect("{")
     kind = _BRACES.get(p.token.key)
     identifier(p)

@@ -12,9 +12,11 @@ import math
 import re
 from bisect import bisect_left
 from collections.abc import Sequence
+from itertools import groupby
 from string import ascii_letters
 from typing import Final
 
+from fauna import deferred
 from fauna.errors import error
 
 ANSI_QUOTES: Final = 1
@@ -29,7 +31,7 @@ SERVER_VERSION: Final = 101114
 _MYSQL_ONLY_VERSIONS: Final = range(50700, 100000)
 # No MySQL or MariaDB has this version, so they treat text marked with it as a comment, which their tools preserve.
 PLACEMENT_VERSION: Final = 999999
-_OURS: Final = re.compile(
+_OURS: Final = deferred.pattern(
     rf"/\*!{PLACEMENT_VERSION}\s+(?:BROADCAST|SINGLE|SYSTEM_VERSIONING_RETENTION\s*=\s*'[\w ]*'"
     r"|TIME_ZONE\s*=\s*'[\w/:+-]*'"
     r"|HASHED|ENCRYPTED(?:\s+DETERMINISTIC)?|(?:ENABLE|FORCE)\s+ROW\s+LEVEL\s+SECURITY|(?:POLICY|GRANT\s+DECRYPT)\s(?s:.*?)"
@@ -87,7 +89,8 @@ def name_class(also: str = "", *, digits: bool = True) -> str:
 
     The class is negated because `re` takes milliseconds to compile each range that spans Unicode."""
     allowed = ascii_letters + "0123456789" * digits + "$_" + also
-    return "[^" + "".join([rf"\x{code:02x}" for code in range(0x80) if chr(code) not in allowed]) + "]"
+    runs = [list(codes) for is_allowed, codes in groupby(range(0x80), lambda code: chr(code) in allowed) if not is_allowed]
+    return "[^" + "".join([rf"\x{run[0]:02x}-\x{run[-1]:02x}" for run in runs]) + "]"
 
 
 AROUND: Final = "; \t\r\n\v\f\0"
@@ -97,7 +100,7 @@ GAP: Final = r"(?:[ \t\r\n\v\f]++|(?:--(?=[\x00-\x20]|\Z)|\#)[^\n]*+|(?>/\*(?!M?
 """A regular expression for what may separate two tokens: white space and comments that are not executed."""
 
 ESCAPES: Final = {"0": "\0", "n": "\n", "t": "\t", "r": "\r", "b": "\b", "Z": "\x1a", "%": "\\%", "_": "\\_"}
-_ESCAPE: Final = re.compile(r"\\(.)", re.S)
+_ESCAPE: Final = deferred.pattern(r"\\(.)", re.S)
 
 
 def _unescape(match: re.Match[str]) -> str:
@@ -247,7 +250,7 @@ def _is_executed(opening: str) -> bool:
     return version <= SERVER_VERSION and (opening[2] == "M" or version not in _MYSQL_ONLY_VERSIONS)
 
 
-_COMMENT_EDGE: Final = re.compile(r"/\*|\*/")
+_COMMENT_EDGE: Final = deferred.pattern(r"/\*|\*/")
 
 
 def _skip_comment(text: str, position: int) -> int:
@@ -324,7 +327,7 @@ def tokenize(text: str, flags: int = 0) -> list[Token]:
             position = len(text)
 
 
-_MARKERS: Final = re.compile(r"(/\*(?!M?!).*?\*/|(?:--|\#)[^\n]*)|/\*M?!(?:[0-9]{6}|[0-9]{5})?|\*/", re.S)
+_MARKERS: Final = deferred.pattern(r"(/\*(?!M?!).*?\*/|(?:--|\#)[^\n]*)|/\*M?!(?:[0-9]{6}|[0-9]{5})?|\*/", re.S)
 
 
 def without_executable_marks(text: str, tokens: Sequence[Token], start: int, end: int) -> str:

@@ -10,12 +10,14 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 
+from fauna import deferred
+
 LISTED_MIN: Final = 100
 """Constants of a list from which on it is given to SQLite as one value."""
 
 INTEGERS: Final = "\x0f"
 STRINGS: Final = "\x10"
-_SIGN: Final = re.compile("[\x01-\x08\x0e\x11]")
+_SIGN: Final = deferred.pattern("[\x01-\x08\x0e\x11]")
 
 
 class Shortened(NamedTuple):

@@ -15,6 +15,7 @@ from binascii import unhexlify
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple, Protocol
 
+from fauna import deferred
 from fauna.parser.encodings import WITH_ASCII_HALVES
 from fauna.parser.lexer import ANSI_QUOTES, ESCAPES, NO_BACKSLASH_ESCAPES
 
@@ -23,7 +24,7 @@ _HEAD_CHARACTERS: Final = 300  # characters of a long literal kept for errors an
 
 Value = str | bytes
 
-_FIRST_WORD: Final = re.compile(r"(?:[\s(]|/\*(?!M?!).*?\*/|(?:--(?=\s)|\#)[^\n]*+)*+(\w+)", re.S)
+_FIRST_WORD: Final = deferred.pattern(r"(?:[\s(]|/\*(?!M?!).*?\*/|(?:--(?=\s)|\#)[^\n]*+)*+(\w+)", re.S)
 
 
 class Charset(Protocol):
@@ -103,7 +104,7 @@ _WORD_BEFORE: Final = re.compile(b"([@" + _NAME + rb"]*)[ \t\r\n]*\Z")
 _BEFORE_BYTES: Final = 64  # that are looked at before a string
 _HEX_DIGITS: Final = re.compile(rb"[0-9A-Fa-f]*+")
 _QUOTES: Final = re.compile(rb"['\"`]++")
-_UNBROKEN: Final = re.compile(r"[^'\"\\]*+")
+_UNBROKEN: Final = deferred.pattern(r"[^'\"\\]*+")
 _CHARACTERS: Final = {
     **{b"\\" + bytes((c,)): ESCAPES.get(chr(c), "").encode() or bytes((c,)) for c in range(256)},
     b"''": b"'",

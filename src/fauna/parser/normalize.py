@@ -18,14 +18,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
 from functools import partial
 from itertools import chain
 from typing import Any, Final, NamedTuple
 
+from fauna import deferred
 from fauna.errors import SqlError
 from fauna.long_strings import PIECE, split_in_steps
 from fauna.native.library import split_literals
+from fauna.nodes import immutable
 from fauna.parser.lexer import (
     ANSI_QUOTES,
     GAP,
@@ -85,7 +86,7 @@ class Normalized(NamedTuple):
         return (*self.literals[: len(self.literals) // self.rows], *self.tail)
 
 
-@dataclass(frozen=True)
+@immutable
 class Spelling:
     """The literals and comments of `text` that appear in column names, each with its position among the text's pieces."""
 
@@ -138,7 +139,7 @@ def _literal_pattern(flags: int, quiet: bool) -> re.Pattern[str]:
 
 
 _Splitter = Callable[[str], list[str]]
-_QUOTED_BYTES: Final = re.compile(rf"(?<!{name_class('@.')})(?:[xX]'(?:[0-9A-Fa-f]{{2}})*+'|[bB]'[01]*+')")
+_QUOTED_BYTES: Final = deferred.pattern(rf"(?<!{name_class('@.')})(?:[xX]'(?:[0-9A-Fa-f]{{2}})*+'|[bB]'[01]*+')")
 _BYTES_SPLITTERS: Final[dict[int, _Splitter]] = {}
 
 
@@ -168,7 +169,7 @@ def _long_splitter(flags: int) -> _Splitter:
 
 
 _SCAN_FLAGS: Final = ANSI_QUOTES | NO_BACKSLASH_ESCAPES
-_LEADING_COMMENTS: Final = re.compile(GAP)
+_LEADING_COMMENTS: Final = deferred.pattern(GAP)
 
 
 def normalize(text: str, flags: int = 0) -> Normalized | None:
@@ -203,7 +204,7 @@ def _with_long_literals(normalized: Normalized, text: LongText) -> Normalized:
 
 
 # Every dump reads its tables with this executable comment, the only one known to contain no literal.
-_SKIPS_CACHE: Final = re.compile(r"\A(SELECT) /\*!40001 (SQL_NO_CACHE) \*/", re.I)
+_SKIPS_CACHE: Final = deferred.pattern(r"\A(SELECT) /\*!40001 (SQL_NO_CACHE) \*/", re.I)
 
 
 def _normalize_plain(text: str, flags: int, split: _Splitter | None = None) -> Normalized | None:
@@ -341,12 +342,12 @@ def _number(source: str) -> tuple[LiteralValue, str]:
 
 # ── INSERT of many rows ──
 
-_SEVERAL_ROWS: Final = re.compile(r"\)\s*,\s*\(")
+_SEVERAL_ROWS: Final = deferred.pattern(r"\)\s*,\s*\(")
 _FEW_ROWS_MAX: Final = 8
 _NOTHING: Final = re.compile("(?!)")
-_COMMA: Final = re.compile(rf"{GAP},{GAP}(?=\()")
+_COMMA: Final = deferred.pattern(rf"{GAP},{GAP}(?=\()")
 # The clauses that apply to each row separately; any other tail needs the whole statement.
-_TAIL: Final = re.compile(rf"{GAP}(?:\Z|(?:ON|AS|RETURNING)\b)", re.I)
+_TAIL: Final = deferred.pattern(rf"{GAP}(?:\Z|(?:ON|AS|RETURNING)\b)", re.I)
 
 
 class _Grammar(NamedTuple):
@@ -465,7 +466,7 @@ class _Segment:
 
 
 # Rows with these calls cannot share a plan: each has its own ROWNUM(), and its own series for RAND(seed).
-_OF_ONE_ROW: Final = re.compile(r"ROWNUM|\bRAND\s*\((?!\s*\))", re.I)
+_OF_ONE_ROW: Final = deferred.pattern(r"ROWNUM|\bRAND\s*\((?!\s*\))", re.I)
 
 
 def _normalize_rows(text: str, flags: int) -> Normalized | None:
@@ -498,7 +499,7 @@ def _normalize_rows(text: str, flags: int) -> Normalized | None:
         position = comma.end()
 
 
-@dataclass(frozen=True)
+@immutable
 class InsertFrame:
     """A multi-row INSERT without its rows: the text before and after them, and the number of fields in a row."""
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any, Final
 from typing import Literal as OneOf
 
-from fauna.parser import accounts, events, policies, procedures, triggers
+from fauna.parser import accounts, events, policies, procedures
 from fauna.parser.ast import (
     AlterDatabase,
     CreateDatabase,
@@ -65,6 +65,8 @@ _POLICY: Final[dict[str, Callable[[Stream], Statement]]] = {"ALTER": policies.al
 
 
 def _create_unsupported(p: Stream, verb: str, or_replace: bool = False) -> Statement:
+    from fauna.parser import triggers
+
     key = p.token.key
     if key == "USER" and verb != "ALTER":
         return accounts.create_user(p, or_replace) if verb == "CREATE" else accounts.drop_user(p)

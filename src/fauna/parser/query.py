@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 from typing import Literal as OneOf
 
 from fauna.errors import error, unsupported
+from fauna.nodes import mutable
 from fauna.parser.ast import (
     PARENTHESIZED,
     Call,
@@ -39,7 +40,6 @@ from fauna.parser.clauses import limit_clause, order_by, order_items
 from fauna.parser.core import BIT_OR, CHAIN_MAX, OR, QUERIES_MAX, Stream
 from fauna.parser.expressions import operation, qualified_column
 from fauna.parser.functions import window_spec
-from fauna.parser.json_table import json_table_arguments
 from fauna.parser.keywords import NOT_BARE_ALIAS, NOT_TABLE_ALIAS
 from fauna.parser.lexer import QUOTED, STRING, VARIABLE, WORD
 from fauna.parser.names import identifier, identifier_after_dot, identifier_or_string, identifiers, table_name
@@ -422,7 +422,7 @@ def table_references(p: Stream) -> TableRef:
 _JOIN_WORDS: Final = frozenset({"JOIN", "INNER", "CROSS", "LEFT", "RIGHT", "NATURAL", "STRAIGHT_JOIN"})
 
 
-@dataclass(slots=True)
+@mutable
 class _Pending:
     """A join whose ON may still come, and whose right side may still grow."""
 
@@ -521,6 +521,8 @@ def table_factor(p: Stream) -> TableRef:
         return _derived(p, derived, lateral=True)
     if p.token.kind == WORD and p.peek().key == "(" and p.token.key == "JSON_TABLE":
         p.advance()
+        from fauna.parser.json_table import json_table_arguments
+
         document, path, columns = json_table_arguments(p)
         alias = table_alias(p)
         if alias is None:

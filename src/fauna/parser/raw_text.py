@@ -12,6 +12,7 @@ from collections.abc import Callable
 from functools import cache
 from typing import Final
 
+from fauna import deferred
 from fauna.parser.encodings import BYTE_0, CODEC_PREFIX, PAIRS, RAW_BYTES, WITH_ASCII_HALVES
 
 
@@ -55,7 +56,7 @@ def with_shown_bytes(text: str) -> str:
     return text if is_text(text) else _BYTE.sub(lambda found: f"\\x{ord(found[0]) - BYTE_0:02X}", text)
 
 
-_BYTE: Final = re.compile("[\udc00-\udcff]")
+_BYTE: Final = deferred.pattern("[\udc00-\udcff]")
 
 
 def _in_pieces(data: bytes, codec: str, cut: re.Pattern[bytes], read: Callable[[bytes, str], str]) -> str:
@@ -104,22 +105,16 @@ def of_statement(data: bytes, codec: str) -> str:
 
     libmariadb escapes such a byte so that it does not consume the next backslash.
     """
-    escaped = _ESCAPED_FIRST_BYTES.get(codec)
+    escaped = _escaped_first_byte(codec) if codec in WITH_ASCII_HALVES else None
     if escaped is None or not escaped[0].search(data):
         return kept(data, codec)
     return _in_pieces(data, codec, escaped[1], kept)
 
 
-def _escaped_first_byte(firsts: frozenset[int], seconds: frozenset[int]) -> tuple[re.Pattern[bytes], re.Pattern[bytes]]:
+@cache
+def _escaped_first_byte(codec: str) -> tuple[re.Pattern[bytes], re.Pattern[bytes]]:
     """Return a pattern for a quick search, and one that matches from the previous escaped lead byte up to the next."""
-    first, second = _one_of(firsts), _one_of(seconds)
+    first, second = map(_one_of, PAIRS[codec.removeprefix(CODEC_PREFIX)])
     other = b"[^\\\\" + first[1:]
     run = b"(?:%b%b|%b|%b(?!%b)|\\\\(?:[^%b|%b(?!\\\\)))*+" % (first, second, other, first, second, first[1:], first)
     return re.compile(b"\\\\%b\\\\" % first), re.compile(b"%b\\\\(%b)(?=\\\\)" % (run, first), re.S)
-
-
-_ESCAPED_FIRST_BYTES: Final = {
-    CODEC_PREFIX + charset: _escaped_first_byte(*pairs)
-    for charset, pairs in PAIRS.items()
-    if CODEC_PREFIX + charset in WITH_ASCII_HALVES
-}

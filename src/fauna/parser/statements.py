@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
+from fauna import deferred
 from fauna.errors import error
-from fauna.parser import accounts, admin, dml, flush, grants, objects, procedures, settings, show, tables, xa
+from fauna.parser import accounts, dml, settings
 from fauna.parser.ast import Do, QueryStatement, Statement
 from fauna.parser.clauses import unsupported_statement
 from fauna.parser.core import Stream
@@ -57,15 +58,21 @@ def _with(p: Stream) -> Statement:
 
 
 def _begin(p: Stream) -> Statement:
+    from fauna.parser import admin, procedures
+
     return procedures.compound(p) if p.peek().key == "NOT" else admin.begin(p)
 
 
 def _describe(p: Stream) -> Statement:
+    from fauna.parser import show
+
     return show.describe(p, statement)
 
 
 def _analyze(p: Stream) -> Statement:
     """Parse ANALYZE TABLE …, ANALYZE [FORMAT=x] statement."""
+    from fauna.parser import admin, show
+
     if p.peek().key in ("TABLE", "TABLES", "NO_WRITE_TO_BINLOG", "LOCAL"):
         return admin.admin_tables(p)
     return show.describe(p, statement)
@@ -76,11 +83,18 @@ def _set(p: Stream) -> Statement:
 
 
 def _rename(p: Stream) -> Statement:
+    from fauna.parser import tables
+
     p.advance()
     if p.at("USER"):
         return accounts.rename_user(p)
     p.expect_any("TABLE", "TABLES")
     return tables.rename_table(p)
+
+
+def _parser(module: str, function: str) -> Callable[[Stream], Statement]:
+    """Return a function from a module of this package, which is imported on first use."""
+    return deferred.function(f"fauna.parser.{module}", function)
 
 
 _STATEMENTS: Final[dict[str, Callable[[Stream], Statement]]] = {
@@ -94,44 +108,46 @@ _STATEMENTS: Final[dict[str, Callable[[Stream], Statement]]] = {
     "UPDATE": dml.update,
     "DELETE": dml.delete,
     "LOAD": dml.load_data,
-    "CREATE": objects.create,
-    "ALTER": objects.alter,
-    "DROP": objects.drop,
-    "TRUNCATE": tables.truncate,
+    "CREATE": _parser("objects", "create"),
+    "ALTER": _parser("objects", "alter"),
+    "DROP": _parser("objects", "drop"),
+    "TRUNCATE": _parser("tables", "truncate"),
     "RENAME": _rename,
     "SET": _set,
-    "SHOW": show.show,
+    "SHOW": _parser("show", "show"),
     "DESCRIBE": _describe,
     "DESC": _describe,
     "EXPLAIN": _describe,
     "ANALYZE": _analyze,
-    "CHECK": admin.admin_tables,
-    "CHECKSUM": admin.admin_tables,
-    "OPTIMIZE": admin.admin_tables,
-    "REPAIR": admin.admin_tables,
+    "CHECK": _parser("admin", "admin_tables"),
+    "CHECKSUM": _parser("admin", "admin_tables"),
+    "OPTIMIZE": _parser("admin", "admin_tables"),
+    "REPAIR": _parser("admin", "admin_tables"),
     "BEGIN": _begin,
-    "START": admin.start,
-    "COMMIT": admin.commit,
-    "ROLLBACK": admin.rollback,
-    "SAVEPOINT": admin.savepoint,
-    "RELEASE": admin.release,
-    "PREPARE": admin.prepare,
-    "EXECUTE": admin.execute,
-    "DEALLOCATE": admin.deallocate,
-    "LOCK": admin.lock,
-    "UNLOCK": admin.unlock,
-    "FLASHBACK": admin.flashback,
-    "FLUSH": flush.flush,
-    "RESET": flush.reset,
-    "USE": admin.use,
-    "KILL": admin.kill,
-    "DO": admin.do,
-    "CALL": admin.call,
-    "XA": xa.xa,
-    **dict.fromkeys(("SIGNAL", "RESIGNAL", "GET", "IF", "CASE", "LOOP", "WHILE", "REPEAT", "FOR"), procedures.compound),
-    "HELP": show.help_,
-    "GRANT": grants.grant,
-    "REVOKE": grants.revoke,
+    "START": _parser("admin", "start"),
+    "COMMIT": _parser("admin", "commit"),
+    "ROLLBACK": _parser("admin", "rollback"),
+    "SAVEPOINT": _parser("admin", "savepoint"),
+    "RELEASE": _parser("admin", "release"),
+    "PREPARE": _parser("admin", "prepare"),
+    "EXECUTE": _parser("admin", "execute"),
+    "DEALLOCATE": _parser("admin", "deallocate"),
+    "LOCK": _parser("admin", "lock"),
+    "UNLOCK": _parser("admin", "unlock"),
+    "FLASHBACK": _parser("admin", "flashback"),
+    "FLUSH": _parser("flush", "flush"),
+    "RESET": _parser("flush", "reset"),
+    "USE": _parser("admin", "use"),
+    "KILL": _parser("admin", "kill"),
+    "DO": _parser("admin", "do"),
+    "CALL": _parser("admin", "call"),
+    "XA": _parser("xa", "xa"),
+    **dict.fromkeys(
+        ("SIGNAL", "RESIGNAL", "GET", "IF", "CASE", "LOOP", "WHILE", "REPEAT", "FOR"), _parser("procedures", "compound")
+    ),
+    "HELP": _parser("show", "help_"),
+    "GRANT": _parser("grants", "grant"),
+    "REVOKE": _parser("grants", "revoke"),
 }
 
 _UNSUPPORTED: Final = {

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.ir.dialect import Dialect
 from fauna.ir.expressions import BoundSelect
 from fauna.ir.statements import Statement, Update
 from fauna.nodes import replace
-from fauna.plan.key_lookups import KeyStatement, lookup_searches
 from fauna.plan.parameters import Grouping, ShardStatement, parameters
 from fauna.plan.searches import LazySearches
 from fauna.shard.searches import Search
+
+if TYPE_CHECKING:
+    from fauna.plan.key_lookups import KeyStatement
 
 
 class Compiler:
@@ -40,6 +42,8 @@ class Compiler:
 
     def lookup_searches(self, statement: KeyStatement) -> tuple[Search, ...]:
         """Return a search for each key that a row statement looks up.  `places` refer to the statement's parameters."""
+        from fauna.plan.key_lookups import lookup_searches
+
         return lookup_searches(self._dialect, statement)
 
     def recording(self) -> RecordingCompiler:

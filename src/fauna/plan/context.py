@@ -8,18 +8,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import lru_cache
 from typing import Any, Final, Protocol
 
 from fauna.access.secrets.hashes import Hashes
 from fauna.errors import CONDITIONS, SqlError
-from fauna.nodes import immutable
+from fauna.nodes import immutable, mutable
 from fauna.plan.hidden_values import HIDING, without_value
 from fauna.shard import statement_thread
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Warning_:
     """A row of SHOW WARNINGS.  level: 'Note', 'Warning' or 'Error'.  sqlstate: "" for the error number's default.
 
@@ -45,7 +45,7 @@ class SequenceValues(Protocol):
     def read(self, number: int) -> tuple[int, int]: ...
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DateModes:
     """The modes of sql_mode that say which dates a column takes, and whether it rounds fractions of a second."""
 
@@ -55,7 +55,7 @@ class DateModes:
     round_fractions: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SizeLimits:
     """The size limits for function results, in bytes."""
 
@@ -118,7 +118,7 @@ LEFT: Final = "rows_left"
 """The key, with a table's SQL alias, of ANALYZE's row counts in `StatementContext.scratch`: see `sql.bind.queries.analyze`."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Conditions:
     """The conditions that SHOW WARNINGS lists, with their counts, which include those beyond max_error_count."""
 
@@ -130,7 +130,7 @@ class Conditions:
 NO_CONDITIONS: Final = Conditions()
 
 
-@dataclass(slots=True)
+@mutable
 class StatementContext:
     """The modes, counters and warnings of a running statement.
 

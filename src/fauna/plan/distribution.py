@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from typing import Final
 
 from fauna.catalog.schema import Table
+from fauna.nodes import immutable
 from fauna.plan.parameters import BuildOne, ShardStatement, Supply
 from fauna.sqltypes import Stored
 
@@ -21,7 +21,7 @@ SIZE: Final = "size:"
 """The prefix, before a table's id, of the session value with its `fetch_order.TableEstimate`."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ColumnTest:
     """A filter, as far as estimates need it.
 
@@ -36,7 +36,7 @@ class ColumnTest:
     indexed: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Lookup:
     """A semi-join reduction: a gather needs only the rows in which a column equals a key that another gather has fetched.
 
@@ -59,7 +59,7 @@ class Lookup:
     shows: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Finish:
     """The second phase of a pushed-down subquery: `statement` merges the shards' rows into another scratch table."""
 
@@ -68,7 +68,7 @@ class Finish:
     statement: ShardStatement
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class FirstRows:
     """The ORDER BY … LIMIT of a query that sorts by one gather's columns, so that its first rows may be enough.
 
@@ -89,7 +89,7 @@ Narrowed = Callable[[int, tuple[int, ...], bool], ShardStatement]
 -1; the lookups that only filter; whether to fetch the first rows alone."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Gather:
     """A fetch of rows from shards into a table of the scratch database.
 
@@ -128,7 +128,7 @@ class Gather:
     remote: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Input:
     """An uncorrelated scalar subquery that runs first, so that the shards get its value as the session value `name`.
 
@@ -140,7 +140,7 @@ class Input:
     final: ShardStatement
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Distribution:
     """The plan for a query over several shards, or for one that reads history in a transaction.
 

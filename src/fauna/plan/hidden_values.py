@@ -10,12 +10,14 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from fauna import deferred
+
 HIDING: Final = "hiding"
 """The key in `StatementContext.scratch` of such a statement."""
 IN_POLICY: Final = "in policy"
 """The key that is in `StatementContext.scratch` while a row policy's condition is evaluated, and after an error in it."""
 _OF_VALUES: Final = frozenset({1139, 1292, 1298, 1300, 1366, 1367, 1411, 1525, 1649, 1690, 1916, 1918, 1919, 1977, 3057})
-_QUOTED: Final = re.compile("'.*'", re.DOTALL)
+_QUOTED: Final = deferred.pattern("'.*'", re.DOTALL)
 
 
 def without_value(errno: int, message: str) -> str:

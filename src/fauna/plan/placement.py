@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from typing import Literal
 
+from fauna.nodes import immutable
 from fauna.shard.searches import Search
 from fauna.sqltypes import Stored
 
@@ -13,7 +13,7 @@ from fauna.sqltypes import Stored
 Spread = Literal["", "HASH", "BROADCAST"]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RowPlace:
     """The rule that places a row on a shard.
 
@@ -27,7 +27,7 @@ class RowPlace:
     shard_of: Callable[[Sequence[Stored]], int]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CrossShardKey:
     """A unique key whose duplicates could be on different shards.
 
@@ -48,7 +48,7 @@ class CrossShardKey:
     identifies: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RowMove:
     """The statements that move a row whose shard key has changed.
 
@@ -67,7 +67,7 @@ class RowMove:
     shard_of: Callable[[Sequence[Stored]], int]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RowsMove:
     """The statements that move batches of one table's rows to another shard.  A batch is a JSON array of rowids in ?1.
 

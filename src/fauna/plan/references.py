@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
-from fauna.catalog.cascaded_values import Fit
 from fauna.catalog.schema import Table
+from fauna.nodes import immutable
 from fauna.plan.placement import CrossShardKey, RowMove, Spread
 from fauna.shard.searches import Search
 from fauna.sqltypes import Stored
 
+if TYPE_CHECKING:
+    from fauna.catalog.cascaded_values import Fit
 
-@dataclass(frozen=True, slots=True)
+
+@immutable
 class ParentCheck:
     """A foreign key check for a written row: the parent row must exist and stay until the transaction ends.  Values are in
     stored form, so those of ENCRYPTED columns are encrypted.
@@ -39,7 +42,7 @@ class ParentCheck:
         return [row.get(name) for name in self.own_key] == [row[name] for name in self.columns]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ChildAction:
     """A referential action on the rows of `table` whose parent is deleted or updated.
 

@@ -6,9 +6,9 @@ Whatever is not understood widens a search: a conjunct is left out, and an unkno
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cache, partial
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite.columns import ROWID, column_class, storage_class
@@ -18,13 +18,15 @@ from fauna.ir import operations as o
 from fauna.ir import statements as s
 from fauna.ir.dialect import Dialect, Emitted
 from fauna.ir.expressions import DIRECT_MAX, BoundSelect, ColumnRef, OutputColumn, TableSource, Typed
-from fauna.plan.row_conditions import Term, as_equality, columns_in, compared, is_not
-from fauna.plan.search_bounds import End, bound_of, end_of
-from fauna.plan.side_queries import SideQueries
-from fauna.plan.table_references import Analysis, NotUnderstood, Reference
-from fauna.plan.visited_rows import visits_of
+from fauna.nodes import mutable
 from fauna.shard.searches import PROBED_KEYS_MAX, Order, Probe, Search, SideQuery
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE
+
+if TYPE_CHECKING:
+    from fauna.plan.row_conditions import Term
+    from fauna.plan.search_bounds import End
+    from fauna.plan.side_queries import SideQueries
+    from fauna.plan.table_references import Analysis, Reference
 
 # How few rows a search is expected to match, from the fewest on.
 _UNIQUE, _INDEXED_KEY, _INDEXED_RANGE, _FILTERED, _WHOLE = range(5)
@@ -51,6 +53,10 @@ class LazySearches:
 
 def searches_of(dialect: Dialect, statement: s.Statement, emitted: Emitted) -> tuple[Search, ...]:
     """Return a search for each reference to a table that the dialect has written, the most selective first."""
+    from fauna.plan.side_queries import SideQueries
+    from fauna.plan.table_references import Analysis, NotUnderstood
+    from fauna.plan.visited_rows import visits_of
+
     found: list[Search] = []
     understood: set[int] = set()
     if emitted.references:
@@ -74,12 +80,18 @@ def whole(table: Table) -> Search:
 
 def key_search(dialect: Dialect, table: Table, terms: Sequence[Term], values: Sequence[e.Slot], uses: Iterable[str]) -> Search:
     """Return the search of a lookup whose parameters are `values`.  Its terms call the table `s0`."""
+    from fauna.plan.side_queries import SideQueries
+    from fauna.plan.table_references import Reference
+
     side = SideQueries(dialect, values)
     return _Filter(Reference(TableSource(table, "", table.name), "s0", terms), side).search(_stored(table, uses))
 
 
 def _as_query(statement: s.Statement) -> e.BoundQuery:
     """Return a query that reads what the statement does."""
+
+    from fauna.plan.row_conditions import compared
+    from fauna.plan.table_references import NotUnderstood
 
     def select(values: Iterable[Typed], source: TableSource | None = None, where: Typed | None = None) -> BoundSelect:
         number = [] if source is None else [_named(source.alias, "_rowid_")]
@@ -154,6 +166,8 @@ def _of_filters(analysis: Analysis, filters: Sequence[_Filter]) -> list[Search]:
 
 def _in_order(analysis: Analysis, side: SideQueries, first: Reference | None = None) -> list[_Filter]:
     """Put `first` or the narrowest first, and let each of the others take its keys from the narrowest one before it."""
+    from fauna.plan.search_bounds import end_of
+
     pending, placed = [], list[_Filter]()
     for reference in analysis.references:
         alias = reference.source.alias
@@ -178,7 +192,7 @@ def _orders(analysis: Analysis, side: SideQueries, usual: _Filter, searches: tup
     return tuple(orders)
 
 
-@dataclass(slots=True)
+@mutable
 class _Equals:
     """Columns that are known to be equal to one another, and to `values`."""
 
@@ -213,6 +227,8 @@ class _Filter:
     """
 
     def __init__(self, reference: Reference, side: SideQueries, end: End | None = None) -> None:
+        from fauna.plan.row_conditions import as_equality
+
         self.reference, self._side, self._table = reference, side, reference.source.table
         alias, terms = reference.alias, reference.known
         terms = [as_equality(term) if term.aliases == {alias} else term for term in terms]
@@ -233,6 +249,8 @@ class _Filter:
         self._depth = 0
 
     def _add(self, column: ColumnRef, group: _Equals) -> None:
+        from fauna.plan.row_conditions import compared
+
         if not group.values:
             self.joined.append((column, [each for each in group.columns.values() if each.source != column.source]))
         for value in group.values:
@@ -259,6 +277,8 @@ class _Filter:
         return []
 
     def _own_rank(self) -> int:
+        from fauna.plan.row_conditions import columns_in
+
         if self.unique:
             return _UNIQUE
         table = self._table
@@ -270,6 +290,8 @@ class _Filter:
         return _FILTERED if self.keys or self.others else _WHOLE
 
     def _is_indexed(self) -> bool:
+        from fauna.plan.row_conditions import columns_in
+
         table, listed = self._table, [term for term in self.others if isinstance(term, e.Op) and term.name == "IN"]
         for index in table.indexes:
             names = [table.by_name[part.column.lower()].physical for part in index.parts]
@@ -299,6 +321,8 @@ class _Filter:
 
     def _values(self, values: Sequence[Typed]) -> e.BoundQuery:
         """Return the query for these values of the matching rows, without NULLs."""
+        from fauna.plan.row_conditions import compared, is_not
+
         terms = [*[compared(column, "=", value) for column, value in self.keys.values()], *self.others]
         terms += [is_not(value, "NULL") for value in values]
         if self.parent is not None:
@@ -319,6 +343,9 @@ class _Filter:
         return self._side.rows(BoundSelect((count,), e.DerivedSource(rows, "found"), aggregate=True))
 
     def search(self, uses: frozenset[str]) -> Search:
+        from fauna.plan.row_conditions import compared
+        from fauna.plan.search_bounds import bound_of
+
         names = self.unique or sorted(self.keys)
         rest = [*[compared(column, "=", value) for name, (column, value) in self.keys.items() if name not in names], *self.others]
         probe = None

@@ -21,7 +21,7 @@ from fauna.catalog.sqlite.columns import ROWID, storage_class
 from fauna.ir import expressions as e
 from fauna.ir import operations as o
 from fauna.ir.expressions import BoundQuery, BoundSelect, ColumnRef, Op, QueryOp, TableSource, Typed
-from fauna.nodes import replace
+from fauna.nodes import immutable, replace
 from fauna.plan.row_conditions import NUMBERS, Resolve, Term, columns_in, domain, implied_by, is_decrypted, term_of
 from fauna.sqltypes import BOOL_TYPE
 
@@ -94,7 +94,7 @@ class _Rows(Protocol):
         ...
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class _Scope:
     sources: ChainMap[str, _Rows] = field(default_factory=ChainMap)
     ctes: dict[str, tuple[e.BoundCte, _Scope] | None] = field(default_factory=dict)

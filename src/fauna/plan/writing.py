@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import field
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from fauna.catalog.schema import Column, Table
 from fauna.ir.expressions import Typed
@@ -12,12 +12,14 @@ from fauna.ir.statements import Delete, Update
 from fauna.nodes import immutable
 from fauna.plan.distribution import Distribution, Route
 from fauna.plan.parameters import Parameters, ShardStatement
-from fauna.plan.placement import CrossShardKey, RowMove, RowPlace, Spread
 from fauna.plan.query import InnerLock
-from fauna.plan.references import ChildAction, ParentCheck
 from fauna.plan.required_privileges import NO_REQUIRED_PRIVILEGES, RequiredPrivileges
 from fauna.shard.searches import Search
 from fauna.sqltypes import ResultColumn, Stored
+
+if TYPE_CHECKING:
+    from fauna.plan.placement import CrossShardKey, RowMove, RowPlace, Spread
+    from fauna.plan.references import ChildAction, ParentCheck
 
 
 @immutable

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
 from typing import Final
 
+from fauna.nodes import immutable
 from fauna.result.packets import Packets, PacketSource
 from fauna.sqltypes import ResultColumn, Row, Ticket
 
@@ -73,7 +73,7 @@ class Result:
         return self
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class LocalInfile:
     """A LOAD DATA LOCAL request: the front end asks the client for `filename` and feeds its bytes to `load`."""
 

@@ -30,6 +30,7 @@ from fauna.scheduler.ports import Ports
 from fauna.server.initial_sql import FileMark, InitialSql, scripts_in
 from fauna.server.joinable import joinable
 from fauna.server.monitors import ServerMonitor
+from fauna.server.preloading import import_engine
 from fauna.server.secret_files import check_secret_files, environment_warnings
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
@@ -125,6 +126,7 @@ def prepare_process(settings: Settings) -> None:
     start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s", settings.log_format)
     for warning in environment_warnings(os.environ):
         log.warning(warning)
+    import_engine()
     gc.freeze()  # scanning the imported modules would stop all clients for a tenth of a second in each full collection
     background.supervise()
     if statement_timing.observe not in OBSERVERS:

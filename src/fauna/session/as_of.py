@@ -6,13 +6,14 @@ import datetime
 import re
 from typing import Any, Final
 
+from fauna import deferred
 from fauna.clock import parsed_us
 from fauna.errors import error
 from fauna.sql.convert.timestamp import TIMESTAMP_MAX, is_zero, timestamp_from_utc, timestamp_to_utc
 from fauna.sql.functions.temporal_parse import datetime_fields, month_days
 
 _LATEST: Final = 1 << 62  # for times beyond the TIMESTAMP range
-_WITH_ZONE: Final = re.compile(r"(.*:[\d.]+) ?(?:Z|UTC|GMT|([+-]\d\d)(?::?(\d\d))?)", re.ASCII | re.IGNORECASE)
+_WITH_ZONE: Final = deferred.pattern(r"(.*:[\d.]+) ?(?:Z|UTC|GMT|([+-]\d\d)(?::?(\d\d))?)", re.ASCII | re.IGNORECASE)
 _TEXT_MAX: Final = 255
 DEFAULT: Final = "DEFAULT"
 

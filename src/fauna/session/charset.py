@@ -6,14 +6,15 @@ server's.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from fauna.catalog import charsets as catalog
+from fauna.nodes import immutable
 from fauna.parser.raw_text import of_statement
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Charset:
     """A character set: `codec` is Python's, lengths are bytes per character."""
 

@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+from fauna import deferred
 from fauna.errors import SqlError, error
 from fauna.parser import Parsed, ast
 from fauna.parser.normalize import Normalized, normalize, spelling_of
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 WRONG_VALUE_COUNT: Final = 1136
-_SETS_INSERT_ID: Final = re.compile(r"last_insert_id`?\s*\(\s*[^\s)]", re.IGNORECASE)
+_SETS_INSERT_ID: Final = deferred.pattern(r"last_insert_id`?\s*\(\s*[^\s)]", re.IGNORECASE)
 
 
 class MustPlanRowsTogether(Exception):

@@ -9,9 +9,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from fauna.catalog.slot_map import SlotMap
-from fauna.execute import inserting, scatter_gather, triggered_inserting, writing
-from fauna.execute.executor import FOR_VALUE, Locking
-from fauna.execute.row_buffer import buffered
+from fauna.execute import scatter_gather
 from fauna.execute.run import Counts, Run
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.query import QueryPlan
@@ -26,6 +24,7 @@ from fauna.sqltypes import MustMove, Stored
 from fauna.txn.statement_snapshot import reading_shards
 
 if TYPE_CHECKING:
+    from fauna.execute.executor import Locking
     from fauna.session.state import State
 
 Args = Sequence[Stored]
@@ -70,6 +69,8 @@ class EmbeddedShards:
 
     def _on_several(self, transaction: Transaction | None, step: GatherAndFinish, statement: ShardStatement, args: Args) -> Rows:
         """Read several shards at one snapshot: the transaction's, or else one for this query."""
+        from fauna.execute.executor import FOR_VALUE
+
         session = self._session
         shards, watch = session.storage.shards, session.watch
         if transaction is not None and not transaction.reads_latest:
@@ -169,6 +170,8 @@ class EmbeddedShards:
     def lock_and_read(
         self, transaction: Transaction, step: ReadStep, statement: ShardStatement, args: Args, locking: Locking,
     ) -> Rows:  # fmt: skip
+        from fauna.execute.row_buffer import buffered
+
         session = self._session
         self.lock(transaction)
 
@@ -190,6 +193,8 @@ class EmbeddedShards:
         self._session.must_be_current()
 
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
+        from fauna.execute import inserting, triggered_inserting
+
         plan, transaction = plans[0][0], cast(Any, run.transaction)
         write = triggered_inserting.insert if plan.triggered else inserting.insert
         if self._session.remote is not None:  # a query node writes through this class too
@@ -203,6 +208,8 @@ class EmbeddedShards:
             transaction.upserts = outer
 
     def change(self, run: Run, plan: ChangePlan, args: Args, step: WriteOnShards) -> Counts:
+        from fauna.execute import writing
+
         self._choose_source_locks(plan)
         if self._session.remote is None and self._session.statement.lax_sources:
             run.semi_consistent = run.transaction.reads_latest and has_lax_sources(plan)

@@ -13,7 +13,7 @@ from fauna.parser import ast
 from fauna.parser.raw_text import of_statement
 from fauna.plan.context import NO_CONDITIONS
 from fauna.plan.query import QueryPlan
-from fauna.session import locking_reads, reading, table_access
+from fauna.session import reading, table_access
 from fauna.session.audit import hooks
 from fauna.session.binding import bind
 from fauna.session.function_calls import begin_calls, end_calls, one_snapshot
@@ -118,6 +118,8 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False) -> tuple[
 
 
 def _all_rows(session: State, plan: QueryPlan, args: Sequence[Stored]) -> list[Row]:
+    from fauna.session import locking_reads
+
     if plan.locking:
         return locking_reads.all_rows(session, plan, args)
     if plan.past:

@@ -7,18 +7,17 @@ import traceback
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
+from fauna import deferred
 from fauna.access.redaction import has_doubtful_quote, secrets_in, without
 from fauna.access.visibility import sees_table
 from fauna.catalog.schema import MASK
 from fauna.catalog.secret_names import secret_names
-from fauna.catalog.sqlite.violations import explain_violation
 from fauna.errors import REPAIR_ADVICE, STOPPED, SqlError, error, without_names
 from fauna.parser.raw_text import with_shown_bytes
 from fauna.plan.hidden_values import IN_POLICY, without_value
 from fauna.session.audit import hooks
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.full_disk import means_full
-from fauna.sql.bind.expressions.expression_text import with_arguments
 from fauna.sqltypes import SqlType, Stored
 
 if TYPE_CHECKING:
@@ -31,7 +30,7 @@ _DEADLOCK: Final = 1213
 _INTERRUPTED: Final = frozenset({1317, 1969})
 _QUOTES_LARGE_VALUE: Final = 256  # characters of a message
 _OF_LIMITS: Final = frozenset({1041, 1317, 1969})
-_NEAR: Final = re.compile(r"(?<= near ').*(?=' at line \d+\Z)", re.S)
+_NEAR: Final = deferred.pattern(r"(?<= near ').*(?=' at line \d+\Z)", re.S)
 
 
 def failed(
@@ -43,6 +42,9 @@ def failed(
     args    the statement's arguments, for errors that quote them
     undoes  False if the statement is part of another one, which may continue
     """
+    from fauna.catalog.sqlite.violations import explain_violation
+    from fauna.sql.bind.expressions.expression_text import with_arguments
+
     explicit, raised = session.transactions.explicit, problem
     if undoes:
         session.transactions.statement_failed(problem)

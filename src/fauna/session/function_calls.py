@@ -12,7 +12,6 @@ from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
-from fauna.sql.bind.expressions.functions import is_always_built_in
 from fauna.sqltypes import MustMove, MustWait
 
 if TYPE_CHECKING:
@@ -105,6 +104,8 @@ def has_side_effects(tree: object) -> bool:
 
 
 def _has_effect(node: object) -> bool:
+    from fauna.sql.bind.expressions.functions import is_always_built_in
+
     if isinstance(node, ast.Call):
         return node.name in _STATEFUL or not is_always_built_in(node)
     return isinstance(node, _ASSIGNING)

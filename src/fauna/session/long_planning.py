@@ -7,7 +7,6 @@ max_statement_memory, and moves them off the event loop.  An embedded database s
 
 from __future__ import annotations
 
-import asyncio
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -88,6 +87,8 @@ def preparing(session: State, text: str) -> Iterator[None]:
 
 
 def _is_on_loop() -> bool:
+    import asyncio
+
     try:
         asyncio.get_running_loop()
     except RuntimeError:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from functools import lru_cache
 from operator import itemgetter
 from typing import Any, Final
@@ -11,6 +10,7 @@ from typing import Any, Final
 from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.schema import Catalog
 from fauna.catalog.slot_map import SlotMap
+from fauna.nodes import immutable
 from fauna.parser import parse_flags_of
 from fauna.parser.lexer import AS_SENT
 from fauna.plan.context import DateModes
@@ -22,7 +22,7 @@ from fauna.sql.functions.settings import FunctionSettings
 SELECT_LIMIT_NONE: Final = (1 << 63) - 1
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class PlanScope:
     """The plan scope, rebuilt when a variable, the database, the temporary tables or the catalog change.
 

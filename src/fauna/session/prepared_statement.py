@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna.bounded_cache import BoundedCache
 from fauna.parser import ast
 from fauna.plan.plan import CachedPlan, Plan
-from fauna.session.arguments import Absent
 from fauna.session.plan_cache import LONG_CHARACTERS, Template
 from fauna.sql.parameter_substitution import deciding, filled
 from fauna.sqltypes import ResultColumn, SqlType, Stored
+
+if TYPE_CHECKING:
+    from fauna.session.arguments import Absent
 
 PLANS_MAX: Final = 32  # combinations of parameter types kept for one statement
 VARIANTS_MAX: Final = 64  # per statement, by the set of absent parameters

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from fauna.execute.executor import FOR_VALUE, Locking
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.steps import to_read
@@ -13,6 +12,7 @@ from fauna.shard.shard import LATEST, Rows, Transaction
 from fauna.sqltypes import MustMove, Stored
 
 if TYPE_CHECKING:
+    from fauna.execute.executor import Locking
     from fauna.session.state import State
 
 Args = Sequence[Stored]
@@ -48,6 +48,8 @@ def read_for_value(
     inline: bool = False,
 ) -> Rows:  # fmt: skip
     """Read the subqueries of SET or IF.  As in InnoDB, they take shared locks and open no snapshot."""
+    from fauna.execute.executor import FOR_VALUE
+
     transactions, running = session.transactions, session.statement
     if session.remote is None:
         is_plain = transaction is None or running.selects and not running.writes  # a function is part of that plain read
@@ -68,6 +70,8 @@ def read_in_body(
     session: State, transaction: Transaction | None, statement: ShardStatement, distribution: Distribution | None, args: Args
 ) -> Rows:
     """Read the subqueries of a routine's SET, IF or RETURN.  In the middle of a write they lock, as in InnoDB."""
+    from fauna.execute.executor import Locking
+
     inline = session.statement.inline
     if transaction is None or not session.statement.writes or not session.transactions.guards_reads:
         return read_for_value(session, transaction, statement, distribution, args, inline)
@@ -79,6 +83,8 @@ def read_for_write(
     latest: bool, inline: bool = False,
 ) -> Rows:  # fmt: skip
     """Read the rows that a write needs.  Unless it needs the `latest`, READ COMMITTED may read them without locks."""
+    from fauna.execute.executor import Locking
+
     if latest or session.transactions.guards_reads or session.statement.always_locks_sources:
         return lock_and_read(session, transaction, statement, distribution, args, Locking(LATEST, inline=inline))
     return read(session, transaction, statement, distribution, args, inline)

@@ -11,10 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import MASK, Catalog, Column, Table
-from fauna.catalog.sqlite.violations import explain_violation
 from fauna.errors import SqlError, error
-from fauna.execute import short_sort
-from fauna.execute.executor import Locking
 from fauna.execute.run import Counts, Run
 from fauna.execute.triggers import no_triggers
 from fauna.metrics.engine_counters import SORTED
@@ -26,22 +23,18 @@ from fauna.plan.steps import ON_FIRST, OnOneShard, ReadStep, to_read, to_write
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseDeletePlan, RowwisePlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.result import Result
 from fauna.result.packets import PacketForms, Packets
-from fauna.session import locking_reads, reading, system_time, table_access
+from fauna.session import reading, system_time, table_access
 from fauna.session.accounts.names import lacks
 from fauna.session.audit import hooks
 from fauna.session.ddl import lost_temporary_tables
-from fauna.session.ddl.table_expressions import compile_generated
 from fauna.session.failures import located, without_hidden_tables
-from fauna.session.fastpath.row_stream import PacketRows
 from fauna.session.function_calls import begin_calls, must_not_be_used
 from fauna.session.privileges.check import must_hold_all
 from fauna.session.read_ahead import buffered_rows
 from fauna.session.status.session_counters import change_of, rows_matched
-from fauna.session.triggers import with_triggers
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
 from fauna.shard.shard import LATEST, Rows, Transaction
 from fauna.sql import user_variables
-from fauna.sql.bind.expressions.expression_text import with_arguments
 from fauna.sql.bind.security.row_policies import policies_for, updates_hidden_rows
 from fauna.sql.runtime.narrow import NarrowOverflow
 from fauna.sql.user_variables import kept
@@ -218,6 +211,8 @@ def _in_transaction(
 ) -> Rows:
     try:
         if plan.locking:
+            from fauna.session import locking_reads
+
             return locking_reads.read(session, transaction, plan, args)
         return session.executor.read(transaction, step, statement, args, inline=session.statement.inline)
     except EngineError as problem:
@@ -228,6 +223,9 @@ def _in_transaction(
 
 def _counted_rows(session: State, transaction: Transaction | None, plan: QueryPlan, args: Args) -> int:
     """Return the value of FOUND_ROWS() under SQL_CALC_FOUND_ROWS."""
+    from fauna.execute.executor import Locking
+    from fauna.session import locking_reads
+
     assert plan.count is not None
     if transaction is not None and locking_reads.counts_latest(session, plan):
         rows = reading.lock_and_read(session, transaction, plan.count, plan.count_distribution, args, Locking(LATEST))
@@ -260,6 +258,8 @@ def _result(
             raise MustMove
         listed = list(rows) if rows.ready else buffered_rows(rows)
         if sort is not None:
+            from fauna.execute import short_sort
+
             listed = short_sort.in_order(listed, sort)
             session.watch.add_stats(SORTED)
         if plan.count is None:
@@ -280,6 +280,8 @@ def _in_c(
     session: State, transaction: Transaction | None, step: OnOneShard, plan: QueryPlan, args: Args, forms: PacketForms
 ) -> Result | None:
     """Return the result as packets; or None, having done nothing, if it must be read as rows."""
+    from fauna.session.fastpath.row_stream import PacketRows
+
     executor, context = session.executor, session.diagnostics.context
     if session.statement.inline:
         packets = executor.packets(transaction, step, plan, args, forms)
@@ -306,6 +308,8 @@ def _in_packets(session: State, plan: QueryPlan, packets: Packets, context: Stat
 
 
 def _stream(session: State, rows: Rows, context: StatementContext, plan: QueryPlan, args: Args) -> Iterator[Row]:
+    from fauna.sql.bind.expressions.expression_text import with_arguments
+
     count = 0
     try:
         while True:
@@ -416,6 +420,8 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     transaction = locked(session, plan)
     run = run_of(session, transaction, insert_context(session, plan, many=many))
     if plan.locks:
+        from fauna.session import locking_reads
+
         run = locking_reads.with_parts_locked(session, run, plan.locks, tail)
     counts = written(session, plan, run, lambda run: session.executor.insert(run, plans, tail))
     return inserted(session, plan, session.diagnostics.context, counts, many)
@@ -470,6 +476,8 @@ def written(session: State, plan: Plan, run: Run, write: Callable[[Run], Counts]
         triggered = isinstance(plan, RowwisePlan) and any(target.triggered for target in plan.targets)
     if not triggered:
         return write(run)
+    from fauna.session.triggers import with_triggers
+
     return with_triggers(session, plan, run, write)
 
 
@@ -480,6 +488,8 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
     run = run_of(session, transaction, change_context(session, plan))  # the context's modes decide the value of a shard key
     step = to_write(plan, args, session.supply, run.shards)
     if plan.locks:
+        from fauna.session import locking_reads
+
         run = locking_reads.with_parts_locked(session, run, plan.locks, args)
     counts = written(session, plan, run, lambda run: session.executor.change(run, plan, args, step))
     return changed(session, plan, session.diagnostics.context, counts)
@@ -567,6 +577,8 @@ def explain(
     columns  the columns of `row`, or their lower-case names
     catalog  a catalog that has the table, if the session's does not yet
     """
+    from fauna.catalog.sqlite.violations import explain_violation
+
     if isinstance(problem, (NoSuchObject, Overflow)):
         raise problem
     violation = explain_violation(catalog or session.catalog, problem.text)
@@ -620,6 +632,8 @@ def _shown(session: State, table: Table, column: Column, value: Stored) -> Store
 
 def _key_value(session: State, table: Table, name: str, given: dict[str, Stored]) -> Stored:
     """Return a key value of a row that is being inserted, computing it for a generated column."""
+    from fauna.session.ddl.table_expressions import compile_generated
+
     column = table.column(name)
     if column is None or not column.generated or name in given:
         return given.get(name)

@@ -8,15 +8,17 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Sequence
 from fauna.errors import FaunaError, SqlError, error
-from fauna.rowstore.sequences import RemoteSequences
+from fauna.nodes import mutable
 from fauna.shard.shard import Isolation, Shard, Statements, Transaction, TransactionOptions, waited
 from fauna.sqltypes import INT64_MAX, MustWait
+
+if TYPE_CHECKING:
+    from fauna.rowstore.sequences import RemoteSequences
 
 RESERVED_MIN: Final = 1000  # values reserved at a time, unless the sequence's CACHE is larger
 READY_MIN: Final = 100  # fewer than this in memory: reserve before a statement starts
@@ -36,7 +38,7 @@ class NoValuesLeft(Exception):
         self.number = number
 
 
-@dataclass(slots=True)
+@mutable
 class _Pool:
     """The reserved values of a sequence.
 

@@ -16,7 +16,6 @@ from fauna.metrics.engine_counters import StatementStats
 from fauna.native.library import split_literals
 from fauna.parser import Parsed, ast, parse
 from fauna.parser.long_literals import Charset, LongText, extract_long_literals
-from fauna.parser.multi_statements import split_statements
 from fauna.parser.normalize import Normalized, first_row, normalize
 from fauna.parser.privilege_words import DECRYPT
 from fauna.plan.parameters import ConstantRefused
@@ -26,13 +25,10 @@ from fauna.result import LocalInfile, Result
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.result.packets import PacketForms, PacketQuery, Replies
 from fauna.session import lifecycle, run_plans, system_time
-from fauna.session.accounts import dumped_system_tables
-from fauna.session.arguments import BulkRow
 from fauna.session.audit import hooks
 from fauna.session.audit.record import DONE, PREPARED, ROLLED_BACK
 from fauna.session.binding import bind, bind_context, planned
 from fauna.session.call import change_streams
-from fauna.session.client_info import ClientInfo
 from fauna.session.ddl import lost_temporary_tables, run_ddl
 from fauna.session.digest_plans import MustPlanRowsTogether, insert_plans, literals_at, plan_key, plan_of
 from fauna.session.embedded_shards import EmbeddedShards
@@ -41,20 +37,15 @@ from fauna.session.fastpath.bulk_insert import CHARACTERS_MIN, BulkInsert, bulk_
 from fauna.session.fastpath.choice import path_of, plans_of_rows
 from fauna.session.fastpath.flat_path import FlatPath, GaveUp
 from fauna.session.fastpath.insert_rows import insert_rows
-from fauna.session.fastpath.offload import OffloadedPlan, count_offloaded, offload_socket, prepared_read, text_read
 from fauna.session.fastpath.transaction_control import PATHS, of_text
 from fauna.session.long_planning import LONG_CHARACTERS, preparing, scanned
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.prepared_statements import PreparedStatements
 from fauna.session.privileges.check import may_describe, must_hold
 from fauna.session.privileges.restrictions import check_restrictions, must_be_free
-from fauna.session.remote.executor import RemoteRows
-from fauna.session.routines import functions
 from fauna.session.routines.replans import RestartCaller, must_be_repeatable, prepare_restart, reserve_more
 from fauna.session.sequences import NoValuesLeft
-from fauna.session.session_values import supplied
 from fauna.session.state import State
-from fauna.session.state_changes import StateChanges, state_changes
 from fauna.session.statement import Batch, Params, Statement
 from fauna.session.statements import bulk, dispatch, set_statement_for
 from fauna.session.statements import set as set_statement
@@ -69,7 +60,11 @@ from fauna.sql.runtime.narrow import NarrowOverflow
 from fauna.sqltypes import MustMove, MustWait, ResultColumn, SqlType, Stored
 
 if TYPE_CHECKING:
+    from fauna.session.arguments import BulkRow
+    from fauna.session.client_info import ClientInfo
+    from fauna.session.fastpath.offload import OffloadedPlan
     from fauna.session.instance.instance import Instance
+    from fauna.session.state_changes import StateChanges
 
 REPLANS_MAX = 8
 PLANNED_INLINE_CHARACTERS_MAX = 4096  # the longest text that is planned on the event loop
@@ -95,7 +90,11 @@ class Session(State):
     def __init__(self, instance: Instance, client: ClientInfo) -> None:
         super().__init__(instance, client)
         local = EmbeddedShards(self)
-        self.executor = local if self.remote is None else RemoteRows(self, self.remote, local)
+        self.executor = local
+        if self.remote is not None:
+            from fauna.session.remote.executor import RemoteRows
+
+            self.executor = RemoteRows(self, self.remote, local)
         self.security.may_decrypt = partial(may_decrypt, self)
         self.named = self.prepared = PreparedStatements(self)
         self._flat = FlatPath(self)
@@ -121,6 +120,8 @@ class Session(State):
 
     def split(self, text: str) -> list[str]:
         """Split a multi-statement text into its statements."""
+        from fauna.parser.multi_statements import split_statements
+
         return split_statements(text, self.lexer_flags())
 
     def execute(self, text: str, *, inline: bool) -> Result | LocalInfile:
@@ -352,6 +353,8 @@ class Session(State):
         return self.guarded(lambda: run_plans.run(self, bind(self, statement, types, args), args))
 
     def stored_function(self, schema: str, name: str, text: str, signature: str, values: tuple[Any, ...]) -> Stored:
+        from fauna.session.routines import functions
+
         return functions.value_of(self, schema, name, text, signature, values)
 
     def guarded[Found](self, attempt: Callable[[], Found]) -> Found:
@@ -407,6 +410,8 @@ class Session(State):
                 self.transactions.statement_failed()
                 raise awaited(self) from None
             except SystemTableWritten as written:
+                from fauna.session.accounts import dumped_system_tables
+
                 return cast(Found, dumped_system_tables.write(self, written))
             except NoValuesLeft as short:
                 must_be_repeatable(self, short.number)
@@ -420,6 +425,8 @@ class Session(State):
 
     def supply(self, name: str) -> Any:
         """Return the value of a SessionValue: a stored value, or an object for the engine's functions."""
+        from fauna.session.session_values import supplied
+
         return supplied(self, name)
 
     # ── prepared statements ──
@@ -454,19 +461,27 @@ class Session(State):
 
     def prepared_read(self, statement_id: int, columns: tuple[ResultColumn, ...], query: PacketQuery) -> OffloadedPlan | None:
         """Return the plan that `offload_socket` uses for a statement that has returned these columns."""
+        from fauna.session.fastpath.offload import prepared_read
+
         return prepared_read(self, self.prepared.must_get(statement_id, "mysqld_stmt_execute"), columns, query)
 
     def text_read(self, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[OffloadedPlan, str] | None:
         """Return the plan that `offload_socket` uses for texts like this one, with these columns, and their template."""
+        from fauna.session.fastpath.offload import text_read
+
         return text_read(self, text, columns, query)
 
     def offload_socket(self, reads: Sequence[tuple[OffloadedPlan, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
         """Let a worker thread serve these reads on the client's socket; return None if the socket stays with the event loop."""
+        from fauna.session.fastpath.offload import offload_socket
+
         return offload_socket(self, reads, socket)
 
     def count_offloaded(
         self, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]], batches: Sequence[Batch]
     ) -> None:
+        from fauna.session.fastpath.offload import count_offloaded
+
         count_offloaded(self, answered, rows, all_stats, batches)
 
     def execute_bulk(self, statement_id: int, rows: Sequence[BulkRow], *, inline: bool) -> Result:
@@ -639,7 +654,8 @@ class Session(State):
             raise MustMove
         self.transactions = self.transactions.leave()
         self.table_locks.forget(self.client.connection_id)
-        change_streams.close(self)
+        if self.calls.stream is not None:
+            change_streams.close(self)
         self.prepared.clear()
         run_ddl.drop_temporaries(self)
         self.forget()
@@ -653,6 +669,8 @@ class Session(State):
         """Accept COM_SET_OPTION.  The protocol layer splits statements, so the session stores nothing."""
 
     def state_changes(self) -> StateChanges | None:
+        from fauna.session.state_changes import state_changes
+
         return state_changes(self) if self.variables.names_set or self.variables.schema_chosen else None
 
     @property

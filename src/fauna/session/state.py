@@ -17,7 +17,6 @@ from fauna.access.secrets.hashes import Hashes
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Catalog
 from fauna.errors import error
-from fauna.execute.executor import Executor
 from fauna.parser import ast
 from fauna.plan.context import SessionCalls, StatementContext, size_limits, this_thread
 from fauna.plan.hidden_values import HIDING
@@ -25,9 +24,7 @@ from fauna.plan.plan import Plan
 from fauna.plan.program_functions import ProgramFunctions
 from fauna.result import LocalInfile, Result
 from fauna.result.packets import PacketForms
-from fauna.rowstore.store import RowStore
 from fauna.session.call.unfinished_calls import UnfinishedCalls
-from fauna.session.client_info import ClientInfo
 from fauna.session.diagnostics import Diagnostics, known
 from fauna.session.instance.table_locks import TableLocks
 from fauna.session.named_locks import SessionLocks
@@ -35,7 +32,6 @@ from fauna.session.plan_scope import PlanScope, meaning_of, variables_of_plans
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.privileges.security_context import SecurityContext
 from fauna.session.privileges.visibility import must_see
-from fauna.session.remote.stamped_commits import StampedCommits
 from fauna.session.routines.cache import RoutineCache
 from fauna.session.sequences import SessionSequences
 from fauna.session.statement import Params, Statement
@@ -54,7 +50,11 @@ from fauna.sql.functions.user_locks import LOCKS
 from fauna.sqltypes import MustMove, SqlType, Stored
 
 if TYPE_CHECKING:
+    from fauna.execute.executor import Executor
+    from fauna.rowstore.store import RowStore
+    from fauna.session.client_info import ClientInfo
     from fauna.session.instance.instance import Instance
+    from fauna.session.remote.stamped_commits import StampedCommits
 
 STATUS_IN_TRANSACTION = 0x0001
 STATUS_AUTOCOMMIT = 0x0002
@@ -176,6 +176,8 @@ class State:
         self.transactions: Transactions = Transactions(self.storage, user, self.variables, self.watch, self._transaction_ended)
         if self.remote is not None:
             self.transactions.remote, self.sequences.remote = self.remote, self.remote.sequences
+            from fauna.session.remote.stamped_commits import StampedCommits
+
             self.stamped_commits: StampedCommits = StampedCommits()
 
     def disconnect(self) -> None:

@@ -6,16 +6,16 @@ https://mariadb.com/kb/en/ok_packet/#session-state-info
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from fauna.nodes import immutable
 from fauna.session.variables import shown
 
 if TYPE_CHECKING:
     from fauna.session.state import State
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class StateChanges:
     """The session state changes to report.
 

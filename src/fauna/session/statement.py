@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from typing import Final
 
 from fauna.catalog.schema import Catalog
 from fauna.execute.scatter_gather import Fetched
+from fauna.nodes import immutable
 from fauna.sqltypes import SqlType, Stored
 
 Params = Sequence[tuple[SqlType, Stored]]
@@ -15,7 +15,7 @@ Params = Sequence[tuple[SqlType, Stored]]
 _NO_TABLES: Final[frozenset[tuple[str, str]]] = frozenset()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Batch:
     """Executions of one digest that a worker thread in C has served.
 

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Table
 from fauna.execute.table_sizes import COUNTED_MAX, Read, estimate_of, rows_in, size_of
-from fauna.plan.fetch_order import TableEstimate
 from fauna.shard.shard import Shard
 from fauna.sqltypes import Row, Stored
 
 if TYPE_CHECKING:
+    from fauna.plan.fetch_order import TableEstimate
     from fauna.session.state import State
 
 
@@ -27,6 +27,8 @@ def estimated_rows(session: State, table: Table) -> int:
 
 def table_estimate(session: State, table_id: int) -> TableEstimate:
     """Return the figures by which a distributed query chooses its lookups.  No client sees them."""
+    from fauna.plan.fetch_order import TableEstimate
+
     table = session.storage.catalog.table_by_id(table_id)
     if table is None:  # a temporary table
         return TableEstimate(COUNTED_MAX, {})

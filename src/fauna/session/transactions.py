@@ -6,11 +6,10 @@ import itertools
 import time
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
-from typing import Final, cast
+from typing import TYPE_CHECKING, Final, cast
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import FaunaError, SqlError, error
-from fauna.rowstore.store import RowStore
 from fauna.session.next_transaction import NextTransaction
 from fauna.session.variables import SessionVariables
 from fauna.shard.interrupt import Watch
@@ -20,6 +19,9 @@ from fauna.sqltypes import Stored, Ticket
 from fauna.ticket import OneShot
 from fauna.txn.statement_snapshot import StatementSnapshot
 from fauna.txn.storage import Storage
+
+if TYPE_CHECKING:
+    from fauna.rowstore.store import RowStore
 
 Placed = Callable[[tuple[Stored, ...], Collection[int]], tuple[int, tuple[Stored, ...]] | None]
 

@@ -8,13 +8,12 @@ MariaDB either.  An unknown name is error 1193.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any, Final
 
 from fauna.catalog.charsets import COLLATIONS_BY_ID, must_charset, must_collation
-from fauna.ddl.create_table import engine_name
 from fauna.errors import error
+from fauna.nodes import immutable
 from fauna.plan.context import current
 from fauna.session.audit import rules as audit_rules
 from fauna.sql.convert.timestamp import canonical_zone_name, system_zone_name
@@ -49,7 +48,7 @@ Value = Any
 Check = Callable[[str, Value], Value]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Variable:
     """A system variable.  `scope` is 'both', 'global' or 'session'; `check` normalizes a value or raises error 1231 or 1232."""
 
@@ -108,6 +107,8 @@ def _lower(name: str, value: Value) -> Value:
 
 
 def _engine(name: str, value: Value) -> Value:
+    from fauna.ddl.create_table import engine_name
+
     return None if value is None and name == "default_tmp_storage_engine" else engine_name(_text(name, value))
 
 

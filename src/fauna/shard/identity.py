@@ -8,9 +8,12 @@
 from __future__ import annotations
 
 import os
+from typing import TYPE_CHECKING
 
 from fauna.errors import StartError
-from fauna.shard.chained import ChainedShard
+
+if TYPE_CHECKING:
+    from fauna.shard.chained import ChainedShard
 
 
 def name_database(first: ChainedShard) -> str:

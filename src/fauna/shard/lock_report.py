@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Hashable
-from dataclasses import dataclass
+
+from fauna.nodes import immutable
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class LockWait:
     """A wait for a lock.
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import ctypes
 import resource
 import sys
 from typing import Final
@@ -24,5 +23,7 @@ def used_bytes() -> int:
 
 def give_back() -> None:
     """Return freed memory to the system; glibc keeps that of small blocks otherwise."""
+    import ctypes
+
     with contextlib.suppress(OSError, AttributeError):  # another C library
         ctypes.CDLL(None).malloc_trim(0)

@@ -11,13 +11,15 @@ import os
 from collections.abc import Buffer
 from functools import cache
 from pathlib import Path
-from typing import IO, Final, cast
+from typing import IO, TYPE_CHECKING, Final, cast
 
 import apsw
 
 from fauna.directories import open_private
 from fauna.encryption import keyring
-from fauna.encryption.sealed_files import Chunks, SealedFile
+
+if TYPE_CHECKING:
+    from fauna.encryption.sealed_files import Chunks
 
 _NAME: Final = "faunadb-sealed"
 _BUFFER: Final = 1 << 20
@@ -31,6 +33,8 @@ def is_image(path: Path | str) -> bool:
 
 def write_image(path: Path) -> IO[bytes]:
     """Create an image at `path` for sequential writing. Remove it with `remove_image`."""
+    from fauna.encryption.sealed_files import SealedFile
+
     if keyring.key_of(path) is None:
         return open_private(path)
     return cast(IO[bytes], io.BufferedWriter(SealedFile(_new(path).again()), _BUFFER))
@@ -38,6 +42,8 @@ def write_image(path: Path) -> IO[bytes]:
 
 def read_image(path: Path) -> IO[bytes]:
     """Open an image for reading. It stays readable after it is removed."""
+    from fauna.encryption.sealed_files import SealedFile
+
     if not is_image(path):
         return path.open("rb")
     return cast(IO[bytes], io.BufferedReader(SealedFile(_images[os.path.abspath(path)].again()), _BUFFER))
@@ -53,6 +59,8 @@ def remove_image(path: Path) -> None:
 
 
 def _new(path: Path | str) -> Chunks:
+    from fauna.encryption.sealed_files import Chunks
+
     descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
     chunks = _images[os.path.abspath(path)] = Chunks(descriptor)
     return chunks

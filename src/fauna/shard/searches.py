@@ -11,9 +11,9 @@ old or its new row matches one of the statement's searches of that table.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from typing import Any, Final
 
+from fauna.nodes import immutable
 from fauna.sqltypes import Stored
 
 PROBED_KEYS_MAX: Final = 1_000
@@ -23,7 +23,7 @@ Params = Sequence[Any]
 """Stored values, and objects that only the engine's registered functions understand."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SideQuery:
     """A query that belongs to a search. It has no effects, needs no session, and any thread may run it at any later time.
 
@@ -38,7 +38,7 @@ class SideQuery:
     columns: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Probe:
     """The keys that a join or a subquery looks up: each row of `query` has one value for each of `columns`.
 
@@ -48,7 +48,7 @@ class Probe:
     query: SideQuery
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Bound:
     """The end of a search that has a LIMIT.  Without ORDER BY, the sort key is the rowid, and a change beyond the bound may
     alter which rows are found, but not make the found ones wrong.
@@ -61,7 +61,7 @@ class Bound:
     within: SideQuery
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Order:
     """One order of the searches of a join. The best one begins with the fewest rows, whose keys narrow the other searches.
 
@@ -74,7 +74,7 @@ class Order:
     is_indexed: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Visits:
     """Rows that InnoDB locks although the statement rejects them.  scans: the one rowid of `query` stands for a whole table."""
 
@@ -82,7 +82,7 @@ class Visits:
     scans: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Search:
     """The rows that one reference to a table can read. A row matches if it passes all of the parts that are given.
 

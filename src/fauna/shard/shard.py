@@ -9,18 +9,20 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
 from enum import IntEnum
-from typing import Any, Final, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from fauna.catalog.slot_map import SlotMap
+from fauna.nodes import immutable, mutable
 from fauna.result.packets import PacketForm, Packets, ShardPacketSource
 from fauna.shard.interrupt import Watch
-from fauna.shard.lock_report import LockWait
 from fauna.shard.searches import Params as Params
 from fauna.shard.searches import Search
 from fauna.shard.stamp import Stamp
 from fauna.sqltypes import MustWait, Row, Ticket
+
+if TYPE_CHECKING:
+    from fauna.shard.lock_report import LockWait
 
 
 class Isolation(IntEnum):
@@ -70,7 +72,7 @@ class Lookup:
 
 
 # The classes of which each statement creates instances are immutable by convention: `frozen` triples the cost of creating one.
-@dataclass(slots=True, unsafe_hash=True)
+@immutable
 class MatchCheck:
     """The target rows of a write or locking read: `sql` selects their rowids in `table`.
 
@@ -93,7 +95,7 @@ LATEST: Final = MatchCheck("", (), "", looks=True)
 """The check of a locking read that locks no row, because its rows are locked before or afterwards."""
 
 
-@dataclass(slots=True, unsafe_hash=True)
+@mutable
 class Written:
     """The result of a write. `changes` counts affected rows, without those of triggers; `rows` come from RETURNING."""
 

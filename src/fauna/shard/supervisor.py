@@ -7,19 +7,18 @@ changes nothing outside of its own values, so no other code may be supervised, u
 
 from __future__ import annotations
 
-import ctypes
 import gc
 import os
 import sys
 import threading
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
 from functools import wraps
 from operator import length_hint
 from typing import Any, Final
 
 from fauna.errors import SqlError
+from fauna.nodes import mutable
 from fauna.shard.interrupt import Watch
 from fauna.shard.process_memory import give_back, used_bytes
 from fauna.shard.work_meter import SLICE_BYTES, SMALL_BYTES, work_meter_of
@@ -35,7 +34,7 @@ class _Stop(BaseException):
     """The exception raised in the supervised thread. `except Exception` does not catch it."""
 
 
-@dataclass(slots=True)
+@mutable
 class _Call:
     """A supervised call.
 
@@ -54,6 +53,8 @@ class _Call:
 
 
 def _raise_in(thread: int, exception: type[BaseException]) -> None:
+    import ctypes
+
     ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(exception))
 
 

@@ -17,11 +17,11 @@ The following tables stream their rows from the chains (see `fauna.changes.chain
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.slot_map import SlotMap
 from fauna.clock import shown
+from fauna.nodes import immutable
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, DEFAULT_COLLATION, Kind, ResultColumn, Row, SqlType, datetime_type, varchar
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 SCHEMA: Final = "fauna"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ShardFacts:
     """Statistics of a shard: the rows and bytes of its user tables, the size of its file and log, and recent commits."""
 

@@ -11,7 +11,7 @@ import threading
 from bisect import bisect_right
 from collections.abc import Callable, Sequence
 from itertools import pairwise
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.lineage import Fate, continues, dropped, lineage, present_table
@@ -20,10 +20,12 @@ from fauna.catalog.sqlite import store
 from fauna.catalog.sqlite.row_versions import CURRENT, Layout
 from fauna.clock import HybridClock, shown
 from fauna.errors import SqlError, error
-from fauna.shard.chained import ChainedShard
 from fauna.shard.commit_gate import CommitGate
 from fauna.shard.full_disk import means_full
 from fauna.txn.history_gaps import Gaps
+
+if TYPE_CHECKING:
+    from fauna.shard.chained import ChainedShard
 
 _LOG = logging.getLogger(__name__)
 _UNDONE_MAX: Final = 1000

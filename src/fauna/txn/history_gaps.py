@@ -6,13 +6,15 @@ A standalone database has them if it is or was a ledger, which stores them in it
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Final, NamedTuple, cast
+from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from fauna.catalog.sqlite.row_versions import CURRENT
 from fauna.clock import shown
 from fauna.errors import SqlError, error
 from fauna.plan.context import current
-from fauna.shard.chained import ChainedShard
+
+if TYPE_CHECKING:
+    from fauna.shard.chained import ChainedShard
 
 GAPS_TABLE: Final = "ledger_gaps"
 """Its rows have a table's id, the start of a gap, and the height of the block that ends it (NULL while it lasts)."""

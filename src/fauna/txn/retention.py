@@ -10,8 +10,7 @@ import logging
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.lineage import lineage, successors
 from fauna.catalog.retention import limit_us
@@ -19,9 +18,12 @@ from fauna.catalog.schema import Catalog
 from fauna.catalog.sqlite.store import load_tables
 from fauna.chain.encoding import Change, decode_change, text
 from fauna.clock import HybridClock
-from fauna.shard.chained import ChainedShard
+from fauna.nodes import immutable
 from fauna.shard.interrupt import Watch
 from fauna.txn.history import last_commit_us
+
+if TYPE_CHECKING:
+    from fauna.shard.chained import ChainedShard
 
 _LOG = logging.getLogger(__name__)
 # The pause between background transactions, which gives clients priority.
@@ -32,7 +34,7 @@ _DOUBT_S: Final = 86_400.0
 _ENTRIES: Final = text("catalog_entries")
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Kept:
     """A table with limited retention. `physical` is its physical name; changes up to `limit_us` are pruned."""
 
@@ -42,7 +44,7 @@ class Kept:
     limit_us: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class PrunedTable:
     """The result of pruning a table on a shard: the number of `changes` removed, and the time from which history remains."""
 

@@ -7,13 +7,16 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, field
-from typing import Final
+from dataclasses import field
+from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import FaunaError
-from fauna.shard.chained import ChainedShard
-from fauna.shard.statistics import IndexStatistics, TableStatistics
+from fauna.nodes import mutable
+
+if TYPE_CHECKING:
+    from fauna.shard.chained import ChainedShard
+    from fauna.shard.statistics import IndexStatistics, TableStatistics
 
 _LOG: Final = logging.getLogger("fauna.statistics")
 
@@ -47,7 +50,7 @@ def analyze(shards: Sequence[ChainedShard], catalog: Catalog, table: Table, lock
         statistics.publish(found, lock_wait_s)
 
 
-@dataclass(slots=True)
+@mutable
 class _Measured:
     """A table's last measurement, the number of rows changed since, and the earliest time at which they cause another."""
 
@@ -62,7 +65,7 @@ class _Measured:
         return self.changed * _CHANGED_SHARE > max(_rows(self.statistics), LARGE_ROWS)
 
 
-@dataclass(slots=True)
+@mutable
 class _ShardState:
     """The gatherer's state for one shard.
 

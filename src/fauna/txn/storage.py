@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna import native
 from fauna.access.accounts import CREATE as CREATE_ACCOUNTS
@@ -14,7 +14,6 @@ from fauna.catalog.sqlite import store
 from fauna.coordinator.local import LocalCoordinator
 from fauna.errors import StartError
 from fauna.shard import atomic_ddl
-from fauna.shard.chained import ChainedShard
 from fauna.shard.commit_gate import CommitGate
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.identity import decide_chain, identify, name_database
@@ -25,6 +24,9 @@ from fauna.sqltypes import MustMove
 from fauna.txn.clock_readings import ClockReadings
 from fauna.txn.commit_notifier import CommitNotifier
 from fauna.upgrade import two_phase
+
+if TYPE_CHECKING:
+    from fauna.shard.chained import ChainedShard
 
 
 class Storage:

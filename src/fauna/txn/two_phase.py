@@ -55,11 +55,11 @@ Known limits: a read-only branch that is listed as a participant is treated like
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import dataclass
 from enum import Enum
 from typing import NamedTuple
 
 from fauna.errors import SqlError, error
+from fauna.nodes import immutable
 
 # ── state ──
 
@@ -96,19 +96,19 @@ class State(NamedTuple):
 # ── actions for the caller ──
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CommitOnePhase:
     gtrid: str
     shard: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Prepare:
     gtrid: str
     shard: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Decide:
     """An action: write the COMMIT record, unless this gtrid already has a record."""
 
@@ -116,7 +116,7 @@ class Decide:
     participants: tuple[int, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Settle:
     """An action: write an ABORT record, unless there already is a record. The event reports which one is in effect."""
 
@@ -124,19 +124,19 @@ class Settle:
     participants: tuple[int, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Commit:
     gtrid: str
     shard: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Rollback:
     gtrid: str
     shard: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Forget:
     """An action: delete the record, which no shard needs any more."""
 
@@ -150,7 +150,7 @@ class Outcome(Enum):
     PREPARED = "prepared"  # the client decides; with an error, it is still prepared and undecided
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Answer:
     gtrid: str
     outcome: Outcome
@@ -162,12 +162,12 @@ Action = CommitOnePhase | Prepare | Decide | Settle | Commit | Rollback | Forget
 # ── events: the outcomes of actions ──
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Prepared:
     shard: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Refused:
     """A definite failure on a shard. The branch was not prepared, or its commit or rollback is pending and may be retried."""
 
@@ -175,36 +175,36 @@ class Refused:
     error: SqlError
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Decided:
     """Confirmation that a COMMIT record is durable."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DecisionFailed:
     """Confirmation that no COMMIT record exists or will be written."""
 
     error: SqlError
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DecisionUnknown:
     """A failure after which a COMMIT record may or may not exist."""
 
     error: SqlError
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Committed:
     shard: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RolledBack:
     shard: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ShardLost:
     """The loss of a shard. The outcome of its last request is unknown, and its unprepared branches are gone."""
 
@@ -212,31 +212,31 @@ class ShardLost:
     error: SqlError
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ShardBack:
     """The return of a lost shard, with its prepared branches."""
 
     shard: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TimedOut:
     """A timeout of whatever is outstanding."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Cancelled:
     """A client disconnect or a killed statement, which has an effect only before the decision."""
 
     error: SqlError
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CommitAsked:
     """The client's request to commit a prepared transaction."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RollbackAsked:
     """The client's request to roll back a prepared transaction."""
 

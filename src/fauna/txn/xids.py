@@ -15,7 +15,6 @@ from fauna.shard.shard import Transaction
 from fauna.shard.sqlite.transactions.engine import Engine
 from fauna.shard.sqlite.transactions.prepared import Prepared, find, prepare
 from fauna.sqltypes import Ticket
-from fauna.txn.xid import name_on_shards, read_name
 
 
 class InUse:
@@ -42,6 +41,8 @@ class Xids:
         self._lock = threading.Lock()
         self._in_use: dict[tuple[bytes, bytes], InUse] = {}
         for gtrid, held in find(engine).items() if engine is not None else ():
+            from fauna.txn.xid import read_name
+
             name = read_name(gtrid)
             assert name is not None
             self._in_use[name[0].key] = InUse(name[0], held)
@@ -56,6 +57,8 @@ class Xids:
 
     def prepare(self, name: InUse, transaction: Transaction) -> None:
         """Make a transaction durable as a prepared one, or roll it back. This blocks."""
+        from fauna.txn.xid import name_on_shards
+
         name.held = prepare(cast(Any, transaction), name_on_shards(name.xid, transaction.written))
 
     def leave(self, name: InUse) -> None:

@@ -30,7 +30,6 @@ from fauna.shard.sqlite.shapes import read_shape
 from fauna.shard.sqlite.transactions.prepared import prepare
 from fauna.shard.stamp import Stamp
 from fauna.shard.statement_thread import leniently
-from fauna.txn.xid import read_name
 
 if TYPE_CHECKING:
     from fauna.coordinator.local import LocalCoordinator
@@ -65,6 +64,8 @@ def finish(engine: Engine, coordinator: LocalCoordinator | None) -> bool:
     _commit_decided(engine, decided, branches)
     converted = _rows(engine.shards[0], f"{_NAMES} NOT {_OLD}")
     for gtrid, found in branches.items():
+        from fauna.txn.xid import read_name
+
         name = read_name(gtrid)
         if gtrid not in decided and (gtrid,) not in converted and name and name[1] == {shard.number for shard in found}:
             _convert(engine, gtrid, found)

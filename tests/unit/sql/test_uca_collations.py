@@ -14,8 +14,9 @@ import pytest
 from fauna.catalog.collation_revisions import REVISED
 from fauna.errors import SqlError
 from fauna.execute.engine import configure
+from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
-from fauna.session.session import ClientInfo, Session
+from fauna.session.session import Session
 from fauna.settings import Settings
 from fauna.sql.runtime.collation import compare, contractions_of, like, sort_key
 from fauna.sql.runtime.collation_in_c import collation_in_c

@@ -11,36 +11,24 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from itertools import islice
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import apsw
-from cryptography.hazmat.primitives.keywrap import InvalidUnwrap, aes_key_unwrap, aes_key_wrap
 
 from fauna.access.acl import NO_PRIVILEGES, AclSnapshot
 from fauna.access.privileges import RequiredPrivilege
-from fauna.access.secrets import key_lines
-from fauna.access.secrets.key_store import KeyStore
 from fauna.access.secrets.master_key import MasterKey
 from fauna.access.secrets.row_keys import FILE, RowKeys, WrappedKey
-from fauna.access.secrets.value_ciphers import (
-    CIPHERS,
-    DETERMINISTIC,
-    ID_BYTES,
-    KEY_BYTES,
-    RANDOMISED,
-    Cipher,
-    ColumnCipher,
-    InvalidCiphertext,
-    number_of_key,
-    place,
-    unpacked,
-)
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog import inet6
 from fauna.catalog.schema import MASK, Catalog
 from fauna.encryption import keyring
 from fauna.errors import StartError, error
 from fauna.sqltypes import Stored
+
+if TYPE_CHECKING:
+    from fauna.access.secrets.key_store import KeyStore
+    from fauna.access.secrets.value_ciphers import Cipher, ColumnCipher
 
 FindMaster = Callable[[], MasterKey | None]
 _KNOWN_MAX: Final = 10_000
@@ -53,6 +41,8 @@ _RECHECK_S: Final = 1.0
 
 def _new_number() -> bytes:
     """Return a new key number: the time followed by random bytes, so that keys used together are stored together."""
+    from fauna.access.secrets.value_ciphers import ID_BYTES
+
     return (time.time_ns() // 1000).to_bytes(_TIME_BYTES, "big") + os.urandom(ID_BYTES - _TIME_BYTES)
 
 
@@ -78,6 +68,8 @@ def _must_be_named(master: MasterKey, name: str) -> None:
 
 def row_key_numbers(values: Iterable[Stored]) -> set[bytes]:
     """Return the numbers of the row keys with which stored values are encrypted."""
+    from fauna.access.secrets.value_ciphers import RANDOMISED, number_of_key
+
     return {number_of_key(value) for value in values if isinstance(value, bytes) and value[:1] == bytes([RANDOMISED])}
 
 
@@ -207,6 +199,8 @@ class ColumnSecrets:
 
     def _unwrapped_with(self, master: MasterKey, key: WrappedKey) -> bytes | None:
         """Unwrap a key; return None if another master key wrapped it."""
+        from cryptography.hazmat.primitives.keywrap import InvalidUnwrap, aes_key_unwrap
+
         try:
             return aes_key_unwrap(self._wrapping_key(master, key.column), key.wrapped)
         except InvalidUnwrap:
@@ -241,6 +235,8 @@ class ColumnSecrets:
         return key
 
     def _wrapped(self, number: bytes, column: str, row: bytes, key: bytes) -> WrappedKey:
+        from cryptography.hazmat.primitives.keywrap import aes_key_wrap
+
         return WrappedKey(number, column, row, aes_key_wrap(self._wrapping_key(self.must_have_master(), column), key))
 
     def _unwrapped(self, key: WrappedKey) -> bytes:
@@ -256,6 +252,8 @@ class ColumnSecrets:
 
     def _cipher(self, kind: int, column: str, row: tuple[Stored, ...]) -> Cipher:
         """Return the cipher for this row, or for the column if `row` is empty."""
+        from fauna.access.secrets.value_ciphers import CIPHERS, DETERMINISTIC, KEY_BYTES, RANDOMISED, place
+
         found = self._by_place.get((kind, column, *row))
         if found is not None:
             return found
@@ -272,6 +270,8 @@ class ColumnSecrets:
 
     def _cipher_of(self, stored: bytes) -> Cipher | None:
         """Return the cipher that decrypts a value, or None if its key was destroyed."""
+        from fauna.access.secrets.value_ciphers import CIPHERS, number_of_key
+
         number = number_of_key(stored)
         cached = self._by_number.get(number)
         if cached is not None:
@@ -294,6 +294,8 @@ class ColumnSecrets:
 
     def encrypt(self, value: Any, name: str, column: str, *row: Stored) -> bytes | None:
         """Encrypt a value for the row with this primary key.  name: the column's name in error messages."""
+        from fauna.access.secrets.value_ciphers import RANDOMISED, place
+
         _must_be_no_mask(value, name)
         value, column = _as_stored(value, column)
         return None if value is None else self._cipher(RANDOMISED, column, row).encrypt(value, place(column, row))
@@ -302,6 +304,8 @@ class ColumnSecrets:
         """Encrypt a value for an existing row with the key of its previous value, so that shredding one key covers the row's
         whole history.
         """
+        from fauna.access.secrets.value_ciphers import place
+
         _must_be_no_mask(value, name)
         value, column = _as_stored(value, column)
         cipher = self._cipher_of(before) if before is not None and value is not None else None
@@ -312,6 +316,8 @@ class ColumnSecrets:
 
         The change may be rolled back, so the key is filed where no new row with that primary key will pick it up.
         The rows of a table without a primary key share one key; each gets its own when the table gains a primary key."""
+        from fauna.access.secrets.value_ciphers import number_of_key, place
+
         if before is not None and self._cipher_of(before) is not None:
             keys, table = self.open(), column.partition(".")[0]
             if number_of_key(before) in self.keys_of(table, [()], moved=False):
@@ -328,6 +334,8 @@ class ColumnSecrets:
 
     def find(self, value: Any, column: str) -> bytes | str | None:
         """Return the ciphertext that a DETERMINISTIC column stores for a value, which may already be that ciphertext."""
+        from fauna.access.secrets.value_ciphers import place
+
         if type(value) is bytes or type(value) is str:
             key = column.partition(" ")[0]
             if self._column_cipher(key).has_made(value, place(key)):
@@ -338,6 +346,8 @@ class ColumnSecrets:
         return self._same(value, column)
 
     def _same(self, value: Any, column: str) -> bytes | str | None:
+        from fauna.access.secrets.value_ciphers import place
+
         if value is None:
             return None
         value, column = _as_stored(value, column)
@@ -348,6 +358,8 @@ class ColumnSecrets:
         return cipher.encrypt(0.0 if value == 0 and type(value) is float else value, bound)  # -0.0 equals 0.0
 
     def _column_cipher(self, column: str) -> ColumnCipher:
+        from fauna.access.secrets.value_ciphers import DETERMINISTIC, ColumnCipher
+
         cipher = self._cipher(DETERMINISTIC, column, ())
         assert isinstance(cipher, ColumnCipher)
         return cipher
@@ -360,6 +372,8 @@ class ColumnSecrets:
         """Decrypt a value.  Return NULL if its key was destroyed; raise an error if it was not encrypted for this column and
         row.
         """
+        from fauna.access.secrets.value_ciphers import InvalidCiphertext, place, unpacked
+
         if stored is None:
             return None
         try:
@@ -376,6 +390,8 @@ class ColumnSecrets:
         """Return the numbers of the keys that were made for these primary keys, or else of those that were `moved` to them.
 
         table: the prefix of the columns' secret names."""
+        from fauna.access.secrets.value_ciphers import place
+
         keys = self._store
         if keys is None or not keys.master:
             return set()
@@ -401,6 +417,8 @@ class ColumnSecrets:
 
     def follow(self, lines: Iterable[str], shredded: Sequence[tuple[bytes, int]]) -> None:
         """Import the source's keys and destroy those that it has destroyed.  May raise DamagedKeys."""
+        from fauna.access.secrets import key_lines
+
         with self._lock:
             keys = self.keys = self.keys or RowKeys(self._path)
         key_lines.take_over(keys, lines)

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-import re
 import secrets
 from typing import Final, NamedTuple
+
+from fauna import deferred
 
 MEMORY_KIB_MAX: Final = 262_144
 PASSES_MAX: Final = 16
@@ -16,7 +17,7 @@ LENGTH_MAX: Final = 128
 
 _HASH_BYTES: Final = 32
 _SALT_BYTES: Final = 16
-_FORM: Final = re.compile(
+_FORM: Final = deferred.pattern(
     r"\$argon2id\$v=19\$m=([1-9]\d{0,6}),t=([1-9]\d?),p=([1-9]\d?)\$[A-Za-z0-9+/]{11,43}\$[A-Za-z0-9+/]{22,86}"
 )
 

@@ -10,11 +10,6 @@ import os
 from pathlib import Path
 from typing import Final
 
-from cryptography.exceptions import InvalidTag
-from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-from cryptography.hazmat.primitives.kdf.hkdf import HKDF
-
 from fauna.encryption.key_source import BYTES_MAX, content_of, output_of
 from fauna.errors import StartError
 from fauna.settings import Settings
@@ -37,15 +32,23 @@ class MasterKey:
 
     def derived(self, purpose: bytes, length: int = 32) -> bytes:
         """Derive the key for one purpose with HKDF-SHA256; it reveals nothing about the keys for other purposes."""
+        from cryptography.hazmat.primitives import hashes
+        from cryptography.hazmat.primitives.kdf.hkdf import HKDF
+
         return HKDF(hashes.SHA256(), length, None, b"FaunaDB master key: " + purpose).derive(self._secret)
 
     def hand_over(self, other: MasterKey) -> bytes:
         """Return this key encrypted with `other`."""
+        from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
         nonce = os.urandom(_NONCE_BYTES)
         return nonce + AESGCM(other.derived(_HANDING_OVER)).encrypt(nonce, self._secret, None)
 
     def taken(self, given: bytes) -> MasterKey:
         """Decrypt a key that `hand_over` encrypted with this one; raise StartError if that fails."""
+        from cryptography.exceptions import InvalidTag
+        from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
         try:
             secret = AESGCM(self.derived(_HANDING_OVER)).decrypt(given[:_NONCE_BYTES], given[_NONCE_BYTES:], None)
         except InvalidTag:

@@ -11,16 +11,15 @@ restoring any backup that knows of the destruction (`shredded`).
 
 from __future__ import annotations
 
-import hmac
 import os
 import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
 from fauna.directories import open_private
+from fauna.nodes import immutable
 from fauna.operating_system import SQLITE_FULL_SYNC, sync_data
 from fauna.shard.sqlite_files import connect
 
@@ -47,7 +46,7 @@ _MASTER: Final = "master key"
 _HANDED_OVER: Final = "handed over to "
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class WrappedKey:
     """A wrapped key.  change: the sequence number of its last write; rewrapping assigns a new one."""
 
@@ -59,6 +58,8 @@ class WrappedKey:
 
 
 def row_hash(salt: bytes, place: bytes) -> bytes:
+    import hmac
+
     return hmac.digest(salt, place, "sha256")[:16]
 
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable
-from dataclasses import dataclass
 from hashlib import sha256
 from pathlib import Path
 from typing import Any, Final
@@ -15,6 +14,7 @@ from typing import Any, Final
 from fauna.clock import shown
 from fauna.directories import sync_directory, write_private
 from fauna.errors import FaunaError
+from fauna.nodes import immutable
 
 FILE: Final = "shredded-keys.json"
 _FORMAT: Final = 1
@@ -24,7 +24,7 @@ class DamagedList(FaunaError):
     """The error for a list that is missing, altered, or from another database."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ShreddedKeys:
     """A list of destroyed keys.
 

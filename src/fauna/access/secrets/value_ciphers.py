@@ -13,14 +13,10 @@ data, so a value moved elsewhere without going through the server cannot be decr
 
 from __future__ import annotations
 
-import base64
 import binascii
 import os
 import struct
 from typing import Final
-
-from cryptography.exceptions import InvalidTag
-from cryptography.hazmat.primitives.ciphers.aead import AESGCM, AESSIV
 
 from fauna.sqltypes import Stored
 
@@ -74,6 +70,8 @@ class RowCipher:
     __slots__ = ("_cipher", "_head")
 
     def __init__(self, number: bytes, key: bytes) -> None:
+        from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
         self._head = bytes([RANDOMISED]) + number
         self._cipher = AESGCM(key)
 
@@ -83,6 +81,8 @@ class RowCipher:
 
     def decrypt(self, stored: bytes, bound: bytes) -> int | float | str | bytes:
         """Decrypt a value; raise InvalidCiphertext if it was not encrypted for this location with this key."""
+        from cryptography.exceptions import InvalidTag
+
         try:
             return decode(self._cipher.decrypt(stored[_HEAD : _HEAD + _NONCE_BYTES], stored[_HEAD + _NONCE_BYTES :], bound))
         except InvalidTag, ValueError:
@@ -95,6 +95,8 @@ class ColumnCipher:
     __slots__ = ("_cipher", "_head", "_number")
 
     def __init__(self, number: bytes, key: bytes) -> None:
+        from cryptography.hazmat.primitives.ciphers.aead import AESSIV
+
         self._number = number
         self._head = bytes([DETERMINISTIC]) + number
         self._cipher = AESSIV(key)
@@ -104,12 +106,16 @@ class ColumnCipher:
 
     def encrypt_text(self, text: str, folded: str, bound: bytes) -> str:
         """Encrypt a collated text.  folded: a form that is identical for all equal texts."""
+        import base64
+
         equal = self._cipher.encrypt(folded.encode("utf-8", "surrogatepass"), [bound, b"equal"])[:16]
         value = self._cipher.encrypt(encode(text), [bound])
         return base64.b64encode(bytes([_FOLDED]) + self._number + equal + value).decode()
 
     def decrypt(self, stored: bytes, bound: bytes) -> int | float | str | bytes:
         """Decrypt a value, like `RowCipher.decrypt`."""
+        from cryptography.exceptions import InvalidTag
+
         try:
             return decode(self._cipher.decrypt(stored[_EQUAL if stored[0] == _FOLDED else _HEAD :], [bound]))
         except InvalidTag, ValueError:
@@ -132,6 +138,8 @@ CIPHERS: Final[dict[int, type[RowCipher] | type[ColumnCipher]]] = {
 
 def unpacked(stored: object) -> bytes:
     """Return a stored ciphertext as bytes; raise InvalidCiphertext if it is not a ciphertext."""
+    import base64
+
     if isinstance(stored, str) and len(stored) > _EQUAL_CHARACTERS:
         try:
             return base64.b64decode(stored, validate=True)

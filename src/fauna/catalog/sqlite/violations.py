@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final, Literal
 
 from fauna.catalog import foreign_keys
@@ -13,6 +13,7 @@ from fauna.catalog.schema import Catalog, Check, Column, ForeignKey, Index, Tabl
 from fauna.catalog.sqlite.columns import key_part_text
 from fauna.catalog.sqlite.encrypted_columns import revealed
 from fauna.errors import SqlError, error
+from fauna.nodes import immutable
 from fauna.sqltypes import Kind, Stored, from_unsigned
 
 _UNIQUE: Final = re.compile(r"UNIQUE constraint failed: (?:index '(i(\d+)_\d+)e?'|(t(\d+)\..*))")
@@ -25,7 +26,7 @@ _QUOTED: Final = re.compile(r"column '(.*)' at row (\d+)", re.DOTALL)
 _INCORRECT: Final = re.compile(r"Incorrect (integer|decimal|double|float) value: '(.*)' for column", re.DOTALL)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Violation:
     """A constraint violation.
 

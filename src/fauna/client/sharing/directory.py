@@ -16,6 +16,7 @@ from fauna.client.sharing import key_proofs
 from fauna.client.sharing.messages import Greeting, Options
 from fauna.client.sharing.moves import Moved, Remains
 from fauna.client.sharing.turns import attempts, in_use, turn
+from fauna.deferred import importing
 from fauna.directories import OWNER_SOCKET
 from fauna.errors import InUse, StartError
 from fauna.link.declarations import Declaration
@@ -105,7 +106,8 @@ class Directory:
 
                 start_stand_in(path, settings)
             else:
-                from fauna.client.sharing.owner import open_owner
+                with importing():
+                    from fauna.client.sharing.owner import open_owner
 
                 self._is_opening = True
                 try:
@@ -121,7 +123,8 @@ class Directory:
         return self._keys[greeting.keys]
 
     def _own_in_memory(self, settings: Settings) -> None:
-        from fauna.client.sharing.owner import open_owner
+        with importing():
+            from fauna.client.sharing.owner import open_owner
 
         memory = MemoryDirectory()
         try:

@@ -14,6 +14,7 @@ import time
 from pathlib import Path
 from typing import Final
 
+from fauna.deferred import importing
 from fauna.errors import InUse, StartError
 from fauna.settings import Settings
 
@@ -40,7 +41,8 @@ def start_stand_in(path: Path, settings: Settings) -> None:
 
 
 def main() -> None:
-    from fauna.client.sharing.owner import open_owner
+    with importing():
+        from fauna.client.sharing.owner import open_owner
 
     path, settings = pickle.load(sys.stdin.buffer)
     asked = threading.Event()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Any, Final
 
 from fauna.catalog import difference
@@ -23,6 +23,7 @@ from fauna.ddl.mariadb.server_expressions import Fill
 from fauna.ddl.mariadb.shards import without_foreign_keys
 from fauna.ddl.planned import Temporaries
 from fauna.errors import SqlError, error, unsupported
+from fauna.nodes import mutable
 from fauna.parser import ast
 from fauna.parser.ast.partitions import RemovePartitioning
 from fauna.parser.ast.routines import AlterRoutine
@@ -35,7 +36,7 @@ _WITH_PROGRAMS: Final = (
 )  # fmt: skip
 
 
-@dataclass(slots=True)
+@mutable
 class Change:
     """A planned DDL statement.  `server_plan` adds to `after` what only a cluster records.
 

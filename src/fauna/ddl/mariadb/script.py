@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import NamedTuple
+
+from fauna.nodes import immutable
 
 Name = tuple[str, str]
 """A database and a relation in it.  An empty relation means the database itself."""
@@ -27,7 +29,7 @@ class Step(NamedTuple):
     optional: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Script:
     """The steps of a DDL statement.  MariaDB runs each atomically, and `main` decides the outcome.
 

@@ -12,7 +12,6 @@ from dataclasses import replace
 
 from fauna.catalog.literals import sqlite_literal
 from fauna.catalog.schema import Index, ScriptLine, Table
-from fauna.sql.fulltext.relevance import OPTIONS
 from fauna.sql.fulltext.words import Rules
 
 
@@ -26,6 +25,8 @@ def with_rules(index: Index, table: Table, rules: Rules) -> Index:
 
 def create(table: Table, index: Index) -> list[ScriptLine]:
     """Return the statements that create the index and fill it from the existing rows."""
+    from fauna.sql.fulltext.relevance import OPTIONS
+
     name = index.physical
 
     def words(row: str) -> str:

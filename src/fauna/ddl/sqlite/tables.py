@@ -19,7 +19,7 @@ from fauna.catalog.schema import Check, Column, Index, IndexPart, ScriptLine, Ta
 from fauna.catalog.sqlite.columns import ROWID, collate_clause, column_class, column_collation, has_null_prefix, key_part_text
 from fauna.catalog.sqlite.encrypted_columns import json_check
 from fauna.ddl.planned import DdlContext
-from fauna.ddl.sqlite import fulltext_keys, spatial_keys
+from fauna.ddl.sqlite import fulltext_keys
 from fauna.ddl.sqlite.stored_expressions import stored_expression
 from fauna.errors import unsupported
 from fauna.sql.runtime.declared import TEXTUAL
@@ -80,6 +80,8 @@ def create_index(table: Table, index: Index) -> list[ScriptLine]:
     if index.kind == "FULLTEXT":
         return fulltext_keys.create(table, index)
     if index.kind == "SPATIAL":
+        from fauna.ddl.sqlite import spatial_keys
+
         return spatial_keys.create(table, index)
     unique = "UNIQUE " if index.unique else ""
     parts = ", ".join(_part_text(table, index, part) for part in index.parts)

@@ -11,13 +11,10 @@ from fauna.access.acl import AclSnapshot
 from fauna.errors import error, unsupported
 from fauna.parser import ast, parse
 from fauna.result import Result
-from fauna.session.accounts import dumped_procedures, mysql_table_writes
-from fauna.session.accounts.changed_accounts import change
 from fauna.session.audit import hooks
 from fauna.session.evaluation import evaluate
 from fauna.sql.bind.writes.target_table import SystemTableWritten
 from fauna.sql.information_schema import mysql_tables
-from fauna.sql.information_schema.dumped_accounts import TAKERS, lost_access, with_row
 from fauna.sqltypes import MustMove
 
 if TYPE_CHECKING:
@@ -69,6 +66,8 @@ def skip_dump_ddl(session: State, statement: ast.Statement) -> Result:
 
 def write(session: State, refused: SystemTableWritten) -> Result:
     """Apply a write to a table of `mysql`.  Re-raise `refused` unless the session has all privileges and the table is there."""
+    from fauna.session.accounts import mysql_table_writes
+
     if session.security.granted_privileges is not None:
         denied = error("DBACCESS_DENIED", *session.security.effective, refused.schema)
         raise denied if refused.errno == denied.errno else refused  # the binder does not know the account
@@ -84,6 +83,10 @@ def write(session: State, refused: SystemTableWritten) -> Result:
 
 
 def _insert(session: State, table: str, statement: ast.Insert) -> Result:
+    from fauna.session.accounts import dumped_procedures
+    from fauna.session.accounts.changed_accounts import change
+    from fauna.sql.information_schema.dumped_accounts import TAKERS, lost_access, with_row
+
     if session.statement.inline:
         raise MustMove
     session.must_be_writable()

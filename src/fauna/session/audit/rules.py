@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
 from fauna.errors import error
+from fauna.nodes import immutable
 
 EVENTS: Final = ("CONNECT", "QUERY", "TABLE", "QUERY_DDL", "QUERY_DML", "QUERY_DML_NO_SELECT", "QUERY_DCL")
 DCL: Final = "QUERY_DCL"
@@ -16,7 +16,7 @@ DML: Final = "QUERY_DML"
 OTHER: Final = "QUERY"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Rules:
     """The rules that select audit records.
 

@@ -3,21 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
-from typing import Any, Final, NoReturn, Protocol
+from typing import TYPE_CHECKING, Any, Final, NoReturn, Protocol
 
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.retention import limit_us, retention_of
 from fauna.catalog.schema import Catalog, Table
 from fauna.ddl.plan_ddl import plan_ddl
-from fauna.ddl.planned import DdlContext
 from fauna.parser import parse
 from fauna.session.audit.record import Record
-from fauna.session.ddl.on_shards import run_on_shards
 from fauna.shard.shard import Isolation, TransactionOptions, waited
 from fauna.sql import fauna_schema
-from fauna.sql.distribute.place import shard_of, spread_of
 from fauna.sqltypes import Stored
 from fauna.txn.storage import Storage
+
+if TYPE_CHECKING:
+    from fauna.ddl.planned import DdlContext
 
 NAME: Final = "audit"
 LOCK_WAIT_S: Final = 50.0
@@ -47,6 +47,8 @@ def insertion(table: Table) -> str:
 
 def placed(catalog: Catalog, row: Row, shards: Collection[int], next_id: Callable[[], int]) -> tuple[int, Row] | None:
     """Return one of `shards`, and the row with an id that belongs there; None if the table has no rows on those shards."""
+    from fauna.sql.distribute.place import shard_of, spread_of
+
     table = find(catalog)
     if table is None or spread_of(catalog, table) != "HASH":
         return (SINGLE_SHARD, row) if table is not None and SINGLE_SHARD in shards else None
@@ -133,6 +135,8 @@ class LocalAuditTable:
 
 
 def _run(storage: Storage, text: str, wait_s: float) -> None:
+    from fauna.session.ddl.on_shards import run_on_shards
+
     transaction = storage.engine.begin_exclusive(TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=wait_s))
 
     def define() -> None:
@@ -162,6 +166,8 @@ def _change(storage: Storage, shard: int, sql: str, rows: Sequence[Sequence[Any]
 
 def server_context() -> DdlContext:
     """Return a planning context for DDL without expressions."""
+
+    from fauna.ddl.planned import DdlContext
 
     def unasked(*arguments: object) -> NoReturn:
         raise AssertionError("the definition has no expressions")

@@ -10,7 +10,6 @@ from typing import Any, Final
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import FaunaError, SqlError
-from fauna.printable import printable_json
 from fauna.session.audit import table
 from fauna.session.audit.journal import Journal
 from fauna.session.audit.record import CONNECT, DISCONNECT, FAILED_CONNECT, Record, failed_with
@@ -109,6 +108,8 @@ class Trail:
     # ── writing ──
 
     def _write(self, records: Sequence[Record]) -> None:
+        from fauna.printable import printable_json
+
         if self._storage.read_only:
             for record in records:
                 line = json.dumps(dict(zip(_NAMES, record.row(), strict=True)), ensure_ascii=False)

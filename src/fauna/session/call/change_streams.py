@@ -14,27 +14,21 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.change_stream_privileges import required_for_stream
 from fauna.access.privileges import RequiredPrivilege
-from fauna.catalog.past_columns import decrypt_place, protected_since
 from fauna.catalog.schema import MASK, Column, Table
 from fauna.catalog.sqlite.encrypted_columns import key_columns
-from fauna.catalog.table_arguments import listed_names, name_parts
-from fauna.changes import row_history
-from fauna.changes.key_arguments import key_text
 from fauna.changes.reader import ChangeReader
 from fauna.clock import shown
 from fauna.errors import error, unsupported
 from fauna.result import Result
 from fauna.session.audit import hooks
-from fauna.session.evaluation import plain_value
 from fauna.session.privileges.check import must_hold
-from fauna.session.privileges.row_visibility import RowVisibility, must_read_past
 from fauna.sql.convert.timestamp import timestamp_from_utc
 from fauna.sqltypes import CHARS, Kind, MustWait, ResultColumn, Row, SqlType, Stored, datetime_type, varchar
 from fauna.ticket import TimedWait
 
 if TYPE_CHECKING:
+    from fauna.changes import row_history
     from fauna.session.state import State
 
 Args = Sequence[tuple[SqlType, Stored]]
@@ -100,6 +94,10 @@ class OpenStream:
 
 def changes(session: State, args: Args) -> Result:
     """Run CALL fauna.changes."""
+    from fauna.access.change_stream_privileges import required_for_stream
+    from fauna.session.evaluation import plain_value
+    from fauna.session.privileges.row_visibility import RowVisibility
+
     if not 3 <= len(args) <= 4:
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.changes", "3 or 4", len(args))
     begin = plain_value(*args[0])
@@ -145,6 +143,8 @@ def _number(name: str, value: Stored, least: int, most: int) -> int:
 
 
 def _tables(value: Stored) -> tuple[str, ...]:
+    from fauna.catalog.table_arguments import listed_names
+
     if value is None:
         return ()
     names = tuple(dict.fromkeys(listed_names(text_argument(value))))
@@ -155,6 +155,9 @@ def _tables(value: Stored) -> tuple[str, ...]:
 
 def history(session: State, args: Args) -> Result:
     """Run CALL fauna.history."""
+    from fauna.changes import row_history
+    from fauna.changes.key_arguments import key_text
+
     if len(args) < 2:
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.history", "2 or more", len(args))
     schema, name = table_argument(session, args[0][1])
@@ -184,6 +187,8 @@ def history(session: State, args: Args) -> Result:
 
 def _seen(session: State, found: row_history.RowHistory) -> Sequence[row_history.Version]:
     """Return the versions that row policies allow, and the deletions of those versions."""
+    from fauna.session.privileges.row_visibility import RowVisibility
+
     visible, seen, before = RowVisibility(session), [], False
     for version in reversed(found.versions):
         before = before if version.table is None else visible.sees(version.table, version.stored, version.row_start_us)
@@ -200,12 +205,16 @@ class _HistoryAccess:
         self._now: Table
 
     def today(self, table: Table) -> Table:
+        from fauna.session.privileges.row_visibility import must_read_past
+
         fate = must_read_past(self._session, table)
         self._now = fate.granted
         return fate.table
 
     def reveal(self, table: Table, column: Column, row: Mapping[str, Stored]) -> Stored:
         """Return a secret value as a SELECT gives it."""
+        from fauna.catalog.past_columns import decrypt_place, protected_since
+
         session, now, stored = self._session, self._now, row[column.physical]
         if stored is None:
             return None
@@ -234,6 +243,8 @@ def text_argument(value: Stored) -> str:
 
 def table_argument(session: State, value: Stored) -> tuple[str, str]:
     """Return the database and name of the table that a procedure's argument names."""
+    from fauna.catalog.table_arguments import name_parts
+
     schema, name = name_parts(text_argument(value))
     schema = session.database if schema is None else schema
     if not schema:

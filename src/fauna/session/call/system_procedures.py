@@ -52,7 +52,7 @@ block writers.  When finished, it returns a row for each finding, each note and 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import fields
 from typing import TYPE_CHECKING, Any, Final
 
 from fauna.access.change_stream_privileges import required_for_stream
@@ -62,6 +62,7 @@ from fauna.catalog.schema import Table
 from fauna.catalog.slot_map import SlotMap
 from fauna.clock import shown
 from fauna.errors import error, unsupported
+from fauna.nodes import immutable
 from fauna.resharding import goal
 from fauna.resharding.goal import Goal
 from fauna.resharding.mover import Progress, Resharding
@@ -176,7 +177,7 @@ def _status(session: State, progress: Progress) -> Result:
     return Result(STATUS_COLUMNS, iter([row]), status=session.status, ready=True)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class _Procedure:
     """A system procedure.
 

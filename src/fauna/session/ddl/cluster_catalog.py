@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol
 
 from fauna.catalog.schema import Catalog, Table
 from fauna.ddl.planned import DdlPlan
 from fauna.errors import SqlError
+from fauna.nodes import mutable
 from fauna.parser import ast
 from fauna.sql.information_schema import TableStatistics
 
@@ -19,7 +19,7 @@ class ServerStatistics(NamedTuple):
     next_auto_increment: int = 1
 
 
-@dataclass(slots=True)
+@mutable
 class Claim:
     """A statement's right to reserve the table that it creates.  `table_id` is 0 until that table is committed."""
 

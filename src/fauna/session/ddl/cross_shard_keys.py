@@ -11,11 +11,9 @@ from fauna.catalog.foreign_keys import is_enforced_by_query_node, is_self_refere
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Index, Table
 from fauna.catalog.sqlite.columns import column_class, column_collation
 from fauna.catalog.sqlite.encrypted_columns import referred
-from fauna.catalog.sqlite.violations import Violation, duplicate_queries
 from fauna.errors import unsupported
 from fauna.execute.engine import COMPILER
 from fauna.plan.placement import CrossShardKey
-from fauna.session.ddl.changed_shard_key import has_rows
 from fauna.shard.scratch import Scratch
 from fauna.shard.shard import Transaction
 from fauna.sql.distribute.place import spread_keys, spread_of
@@ -85,6 +83,8 @@ def find_orphans(session: State, transaction: Transaction, after: Catalog) -> No
 
 
 def find_orphan(session: State, transaction: Transaction, table: Table, key: ForeignKey, parent: Table) -> None:
+    from fauna.catalog.sqlite.violations import Violation
+
     children = [table.by_name[name.lower()] for name in key.columns]
     parents = [parent.by_name[name.lower()] for name in key.ref_columns]
     with _scratch(session) as scratch:
@@ -101,6 +101,9 @@ def find_orphan(session: State, transaction: Transaction, table: Table, key: For
 
 
 def find_duplicate(session: State, transaction: Transaction, catalog: Catalog, table: Table, key: CrossShardKey) -> None:
+    from fauna.catalog.sqlite.violations import Violation, duplicate_queries
+    from fauna.session.ddl.changed_shard_key import has_rows
+
     if not has_rows(transaction, table, session.storage.catalog.slots.shards):
         return
     index = index_of(table, key)

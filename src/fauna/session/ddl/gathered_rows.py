@@ -6,19 +6,18 @@ With several shards the rows are first gathered on the first shard, which copies
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from fauna.catalog.schema import Catalog, ScriptLine, Table
 from fauna.ddl.planned import DdlPlan
 from fauna.errors import unsupported
 from fauna.execute.engine import COMPILER
 from fauna.ir.row_statements import AddRow, ReadTable
+from fauna.nodes import immutable
 from fauna.session.ddl.changed_shard_key import ROWS_MAX
 from fauna.shard.shard import Transaction
 from fauna.sql.distribute.place import spread_of, written_names
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Gathering:
     """The statements that gather rows before the DDL script: `first` on the first shard, `others` on the rest.
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.ddl.sqlite import tables
 
 if TYPE_CHECKING:
     from fauna.ddl.planned import DdlPlan
@@ -43,6 +42,8 @@ def keep_counters(session: State, plan: DdlPlan, transaction: Transaction) -> No
 
 def make_missing(session: State, writer: Statements) -> bool:
     """Recreate missing temporary tables."""
+    from fauna.ddl.sqlite import tables
+
     if not session.temporaries.by_name:
         return False
     from fauna.session.ddl.ddl_context import ddl_context

@@ -4,25 +4,25 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from typing import TYPE_CHECKING
 
 from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, ScriptLine, Table
 from fauna.catalog.sqlite.store import save_statements
-from fauna.catalog.sqlite.violations import Violation, altering_error, duplicate_queries, explain_violation
 from fauna.daemon_pool import DaemonPool
 from fauna.ddl.planned import DdlPlan
 from fauna.errors import SqlError
 from fauna.operating_system import processors
 from fauna.plan.context import current, using
-from fauna.session.ddl import changed_shard_key
-from fauna.session.ddl.broadcast_copies import corrections
-from fauna.session.ddl.gathered_rows import gathering
 from fauna.shard import atomic_ddl
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import ExclusiveTransaction, Statements
 from fauna.sqltypes import Row
 from fauna.txn.storage import Storage
+
+if TYPE_CHECKING:
+    from fauna.catalog.sqlite.violations import Violation
 
 
 def run_on_shards(
@@ -39,6 +39,10 @@ def run_on_shards(
         _run_script(transaction.writer(SINGLE_SHARD), [*plan.script, *saved], changed, *named)
         return
     first, elsewhere = list(plan.script), atomic_ddl.of_other_shards(plan.script)
+    from fauna.session.ddl import changed_shard_key
+    from fauna.session.ddl.broadcast_copies import corrections
+    from fauna.session.ddl.gathered_rows import gathering
+
     gathered = gathering(before, plan, transaction, len(shards))
     if gathered is not None:
         first, elsewhere = [*gathered.first, *first], [*gathered.others, *elsewhere]
@@ -113,8 +117,12 @@ def as_ddl_errors(read: Callable[[str], Iterable[Row]], before: Catalog, after: 
     try:
         yield
     except SqlError as problem:
+        from fauna.catalog.sqlite.violations import altering_error
+
         raise altering_error(problem) from None
     except EngineError as problem:
+        from fauna.catalog.sqlite.violations import explain_violation
+
         violation = explain_violation(after, problem.text) or explain_violation(before, problem.text)
         if violation is None and problem.text == "CHECK constraint failed":
             violation = _added_check(before, after)
@@ -125,6 +133,7 @@ def as_ddl_errors(read: Callable[[str], Iterable[Row]], before: Catalog, after: 
 
 def _added_check(before: Catalog, after: Catalog) -> Violation | None:
     """Return the violation of the CHECK that a column brings which is added in place."""
+    from fauna.catalog.sqlite.violations import Violation
     from fauna.ddl.sqlite.rebuild import added_checks  # on first use, which keeps it out of an idle server's memory
 
     for table in difference.made_tables(before, after):
@@ -136,6 +145,8 @@ def _added_check(before: Catalog, after: Catalog) -> Violation | None:
 
 def _with_entry(read: Callable[[str], Iterable[Row]], violation: Violation, before: Catalog) -> SqlError:
     """Return the error of a violation, with the entry if it is a duplicate that can be found."""
+    from fauna.catalog.sqlite.violations import duplicate_queries
+
     for query, typed in duplicate_queries(violation, before):
         try:
             rows = list(read(query))

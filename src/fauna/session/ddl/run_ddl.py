@@ -14,7 +14,6 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.schema import Sequence as SqlSequence
 from fauna.ddl.plan_ddl import plan_ddl
-from fauna.ddl.planned import STRICT_MODES, DdlPlan
 from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
 from fauna.parser.ast.events import AlterEvent, CreateEvent, DropEvent
@@ -24,27 +23,21 @@ from fauna.plan.context import StatementContext
 from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.plan.writing import InsertPlan
 from fauna.result import Result
-from fauna.session import locking_reads, run_plans, table_access
+from fauna.session import run_plans, table_access
 from fauna.session.audit import hooks
 from fauna.session.binding import bind, bind_context
-from fauna.session.ddl import cross_shard_keys, lost_temporary_tables, temporary_files
-from fauna.session.ddl.cluster_catalog import Claim
-from fauna.session.ddl.ddl_context import ddl_context, view_columns
-from fauna.session.ddl.early_errors import is_early
-from fauna.session.ddl.on_shards import run_on_shards
-from fauna.session.ddl.stored_expressions import independent_of_session
+from fauna.session.ddl import lost_temporary_tables, temporary_files
 from fauna.session.privileges.check import hide_values, must_hold, must_keep_masks
 from fauna.session.privileges.definers import definer_of, note_missing, with_kept_clauses
 from fauna.session.statements.hash_wait import awaited
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import ExclusiveTransaction, Transaction, waited
 from fauna.sql.bind.context import SlotTypes
-from fauna.sql.bind.expressions.functions import is_built_in
-from fauna.sql.bind.secrets.messages import checks_plaintext
-from fauna.sql.distribute.place import is_spread, spread_of
 from fauna.sqltypes import MustMove, MustWait
 
 if TYPE_CHECKING:
+    from fauna.ddl.planned import DdlPlan
+    from fauna.session.ddl.cluster_catalog import Claim
     from fauna.session.ddl.online_ddl import OnlineDdl
     from fauna.session.state import State
 
@@ -57,6 +50,8 @@ _CHILDREN_COPIED_MAX = 8  # child tables whose foreign key triggers are recreate
 
 def run(session: State, statement: ast.Statement) -> Result:
     """Commit the open transaction and run a DDL statement atomically."""
+    from fauna.sql.bind.secrets.messages import checks_plaintext
+
     if session.statement.inline:
         raise MustMove
     temporary = _temporary(session, statement)
@@ -185,6 +180,9 @@ def _run_locked(
     session: State, statement: ast.Statement, online: OnlineDdl[Any] | None, *, temporary: bool, ends_transaction: bool
 ) -> Result:
     """Lock the shards, then plan, run and commit the statement."""
+    from fauna.session.ddl import cross_shard_keys
+    from fauna.sql.distribute.place import spread_of
+
     joins = (
         temporary
         and session.remote is not None
@@ -278,6 +276,8 @@ def _commit_open_transaction(session: State, statement: ast.Statement, *, tempor
 
 def _refuse_early(session: State, statement: ast.Statement) -> None:
     """Raise the errors that precede the implicit commit.  Any other recurs when the statement is planned under its locks."""
+    from fauna.session.ddl.early_errors import is_early
+
     try:
         _plan_without_rows(session, statement, session.storage.catalog)
     except SqlError as problem:
@@ -333,6 +333,11 @@ def _plan(
     copy_id: int = 0,
 ) -> DdlPlan:  # fmt: skip
     """Plan the statement, and put its warnings into `context`."""
+    from fauna.ddl.planned import STRICT_MODES
+    from fauna.session.ddl.ddl_context import ddl_context, view_columns
+    from fauna.session.ddl.stored_expressions import independent_of_session
+    from fauna.sql.bind.expressions.functions import is_built_in
+
     planning = replace(ddl_context(session), is_cheap_to_copy=is_cheap, copy_id=copy_id)
     if isinstance(statement, ast.AlterTable) and statement.ignore:
         context.strict = False
@@ -355,6 +360,9 @@ def _plan(
 
 
 def _run_script(session: State, transaction: ExclusiveTransaction, plan: DdlPlan, shards: Sequence[int]) -> None:
+    from fauna.session.ddl import cross_shard_keys
+    from fauna.session.ddl.on_shards import run_on_shards
+
     try:
         with session.hashes.ahead() if plan.hashes and plan.commits else nullcontext():
             run_on_shards(session.storage, transaction, plan, shards, session.catalog)
@@ -391,6 +399,8 @@ def _counts_records(statement: ast.Statement) -> bool:
 
 
 def _is_cheap_to_copy(session: State, transaction: Transaction, table: Table) -> bool:
+    from fauna.sql.distribute.place import is_spread
+
     catalog = session.storage.catalog
     if catalog.tables_count < _MANY_TABLES or len(catalog.children_of(table)) > _CHILDREN_COPIED_MAX:
         return False
@@ -480,6 +490,7 @@ def _is_temporary(session: State, name: ast.TableName) -> bool:
 
 def _fill(session: State, transaction: Transaction, plan: DdlPlan, online: OnlineDdl[Any] | None = None) -> tuple[int, int]:
     """Run the INSERT of CREATE TABLE … SELECT against the new catalog. Return the row count and the insert id."""
+    from fauna.session import locking_reads
     from fauna.sql.bind.queries.inner_locks import inner_locks
     from fauna.sql.bind.writes.insert import InsertBinder
 

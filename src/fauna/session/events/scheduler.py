@@ -12,7 +12,7 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.charsets import charset_of
@@ -22,19 +22,14 @@ from fauna.encryption import keyring
 from fauna.errors import FaunaError, SqlError, error
 from fauna.parser import ast, parse_body, parse_flags_of
 from fauna.parser.ast.events import AlterEvent, DropEvent
-from fauna.printable import printable
-from fauna.session.client_info import ClientInfo
 from fauna.session.events.timetable import Entry, Timetable, key_of
 from fauna.session.instance.instance import Instance
-from fauna.session.routines.frame import Frame
-from fauna.session.routines.interpreter import Running
-from fauna.session.routines.linked import Linked, RoutineEnvironment
 from fauna.session.session import Session
 from fauna.session.statement import Statement
-from fauna.sql.event_times import next_time
-from fauna.sql.routines.allowed import Place
-from fauna.sql.routines.compiling import compile_body
 from fauna.sqltypes import MustWait
+
+if TYPE_CHECKING:
+    from fauna.session.routines.linked import Linked
 
 RUNNING_MAX: Final = 16
 """The maximum number of concurrent events; further ones wait."""
@@ -131,6 +126,8 @@ class EventScheduler:
     # ── execution ──
 
     def _run(self, entry: Entry, event: Event, due: str) -> None:
+        from fauna.printable import printable
+
         try:
             if not self._instance.event_runs.claim(event, due):
                 self._reschedule_if_altered(entry, event, due)
@@ -149,6 +146,8 @@ class EventScheduler:
     @contextmanager
     def _session(self, event: Event) -> Iterator[Session]:
         """Provide a session of the event's definer.  Its end rolls back a transaction that the body has left open."""
+        from fauna.session.client_info import ClientInfo
+
         number = self._new_connection_id()
         session = self._running[number] = Session(self._instance, ClientInfo(number, *_account(event), event.schema))
         try:
@@ -158,6 +157,9 @@ class EventScheduler:
             session.close()
 
     def _carry_out(self, session: Session, event: Event) -> None:
+        from fauna.session.routines.frame import Frame
+        from fauna.session.routines.interpreter import Running
+
         try:
             session.statement = Statement(event.body, (), False, self._instance.storage.clock.statement_s())
             whose = self._instance.accounts.acl.definer_privileges(event.definer)
@@ -183,6 +185,8 @@ class EventScheduler:
 
     def _log_failure(self, event: Event, problem: SqlError) -> None:
         """Log the error.  The log is not encrypted, so a database with secrets logs no message that may quote a value."""
+        from fauna.printable import printable
+
         message = problem.message
         if problem.errno not in _QUOTES_NO_VALUE and (
             keyring.encrypts_temporary_files() or secret_names(self._instance.storage.catalog)
@@ -194,6 +198,8 @@ class EventScheduler:
         """Drop an event after its last run, or disable it if it is preserved.
 
         This needs a new session: in the body's session, DDL would commit an open transaction and obey its settings and locks."""
+        from fauna.sql.event_times import next_time
+
         with self._changed:
             self._next()
             event = entry.event
@@ -231,6 +237,10 @@ def _account(event: Event) -> tuple[str, str]:
 
 
 def _linked(instance: Instance, event: Event) -> Linked:
+    from fauna.session.routines.linked import Linked, RoutineEnvironment
+    from fauna.sql.routines.allowed import Place
+    from fauna.sql.routines.compiling import compile_body
+
     code = compile_body(parse_body(event.body, parse_flags_of(event.sql_mode)), Place("EVENT", event.name))
     connection = event.collation_connection
     settings = (event.sql_mode, event.character_set_client, charset_of(connection).name, connection)

@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from fauna.catalog.events import Event
-from fauna.sql.event_times import next_time
+from fauna.nodes import mutable
 
 Key = tuple[str, str]
 
 
-@dataclass(slots=True)
+@mutable
 class Entry:
     """An event across ALTER and RENAME.
 
@@ -66,15 +65,21 @@ class Timetable:
 
     def start(self, entry: Entry, now: str) -> None:
         """Record that the due run starts.  Runs that were missed up to `now` are skipped."""
+        from fauna.sql.event_times import next_time
+
         entry.last, entry.executed = entry.due, now
         entry.due = "" if entry.event.execute_at else next_time(entry.event, max(now, entry.last))
 
     def cancel(self, entry: Entry, due: str) -> None:
         """Make a run due again that did not start because its event was altered meanwhile."""
+        from fauna.sql.event_times import next_time
+
         if entry.last == due and entry.event.status == "ENABLED" and self._on_since:
             entry.last, entry.due = "", due if next_time(entry.event, _second_before(due)) == due else entry.due
 
     def _schedule(self, entry: Entry) -> None:
+        from fauna.sql.event_times import next_time
+
         event = entry.event
         if event.execute_at and event.status != "ENABLED":
             entry.last = ""  # enabling a completed event runs it again

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from fauna.catalog.schema import Table
+from fauna.nodes import mutable
 
 
-@dataclass(slots=True)
+@mutable
 class Access:
     """The access path of a table.
 
@@ -27,7 +28,7 @@ class Access:
     ref: tuple[str, ...] = ()
 
 
-@dataclass(slots=True)
+@mutable
 class Select:
     """A SELECT of the statement, as EXPLAIN shows it."""
 

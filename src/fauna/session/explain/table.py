@@ -9,7 +9,6 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from math import inf
 from typing import Final, NamedTuple
 
@@ -17,6 +16,7 @@ from fauna.catalog.schema import Index, Table
 from fauna.errors import error, unsupported
 from fauna.execute.scatter_gather import Fetched
 from fauna.ir.statements import Statement
+from fauna.nodes import immutable
 from fauna.parser import ast
 from fauna.plan.distribution import COMPUTED, Distribution
 from fauna.plan.parameters import ShardStatement
@@ -79,7 +79,7 @@ _UNNAMED: Final = "(subquery-"  # wraps a UNION member, only to satisfy SQLite's
 Tables = Mapping[str, tuple[Table, str]]  # SQL alias -> table, its name in the statement
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Step:
     number: int
     parent: int

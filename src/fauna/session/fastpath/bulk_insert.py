@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from types import ModuleType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -11,22 +10,22 @@ from fauna import native
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Column
 from fauna.errors import SqlError
-from fauna.execute.bulk_insert import PIECE_ROWS, BulkRows, Piece
 from fauna.ir.expressions import Const, SessionValue
+from fauna.nodes import immutable
 from fauna.parser import ast
 from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES
 from fauna.parser.normalize import InsertFrame, Normalized, first_row
 from fauna.plan.parameters import BuildOne, value_of
 from fauna.plan.writing import InsertPlan
 from fauna.session.digest_plans import plan_of
-from fauna.session.fastpath.bulk_leftovers import LeftoverValues, NotSeparable
 from fauna.session.run_plans import must_fit_event_loop
 from fauna.sql.bind.context import ListOutOfPlace
-from fauna.sql.convert.plain import UTF8_SETS, PlainStore, null_store, plain_store
 from fauna.sqltypes import MustMove
 
 if TYPE_CHECKING:
+    from fauna.execute.bulk_insert import BulkRows, Piece
     from fauna.session.state import State
+    from fauna.sql.convert.plain import PlainStore
 
 CHARACTERS_MIN: Final = 1_000
 """The minimum statement length at which this path pays off."""
@@ -51,6 +50,8 @@ class BulkInsert(NamedTuple):
 
 def bulk_insert(session: State, text: str) -> BulkInsert | None:
     """Plan a multi-row INSERT; return None if this path does not apply."""
+    from fauna.session.fastpath.bulk_leftovers import NotSeparable
+
     library, statement = native.compiled(), session.statement
     first = first_row(text, session.scope.flags)
     if first is None or statement.wide or statement.constants_by_row:
@@ -66,6 +67,10 @@ def bulk_insert(session: State, text: str) -> BulkInsert | None:
 
 
 def _planned(session: State, library: ModuleType, text: str, head: str, row: str) -> BulkInsert | None:
+    from fauna.execute.bulk_insert import PIECE_ROWS, BulkRows
+    from fauna.session.fastpath.bulk_leftovers import LeftoverValues, NotSeparable
+    from fauna.sql.convert.plain import UTF8_SETS
+
     flags = session.scope.flags
     quoting = (1 if flags & NO_BACKSLASH_ESCAPES else 0) | (2 if flags & ANSI_QUOTES else 0)
     data, start = text if text.isascii() else text.encode(), len(head.encode())
@@ -107,7 +112,7 @@ def _planned(session: State, library: ModuleType, text: str, head: str, row: str
     return BulkInsert((frame.around(row) or template).digest, template, plan, rows)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Stored:
     """The mapping from plain fields to the stored values of a row.
 
@@ -129,6 +134,8 @@ def stored_fields(
 
     `utf8` says whether the text is in UTF-8.  With `leftovers`, the caller converts the values that are not plain.
     """
+    from fauna.sql.convert.plain import null_store, plain_store
+
     row = plan.rows[0] if len(plan.rows) == 1 else None
     if row is None or not row.nodes or plan.requirements.hashes or row.values is None and not leftovers:
         return None

@@ -7,7 +7,6 @@ The number of plans grows with the columns and the classes of literals, and not 
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from hashlib import sha256
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -17,6 +16,7 @@ from fauna.execute.bulk_insert import Leftovers
 from fauna.execute.engine import COMPILER
 from fauna.execute.run import Args, Run
 from fauna.ir.expressions import BoundSelect, Const, OutputColumn, SessionValue, Slot
+from fauna.nodes import mutable
 from fauna.parser import ast, parse
 from fauna.parser.normalize import InsertFrame, Normalized, normalize_values
 from fauna.parser.trees import walk
@@ -59,7 +59,7 @@ class _Program(NamedTuple):
     is_steady: bool = False
 
 
-@dataclass(slots=True)
+@mutable
 class _Row:
     """The programs and arguments for one text of leftovers.  `known` holds their results if these can be reused."""
 

@@ -11,7 +11,6 @@ from fauna.plan.writing import DeletePlan, InsertPlan, UpdatePlan
 from fauna.session.digest_plans import rows_of
 from fauna.session.fastpath.flat_path import Path
 from fauna.session.fastpath.insert_rows import Plans, insert_any
-from fauna.session.fastpath.select import lock_row, select
 from fauna.session.fastpath.write import change, change_few, insert
 from fauna.session.state import State
 from fauna.sqltypes import INTEGERS, Stored
@@ -26,6 +25,8 @@ def path_of(plan: Plan) -> Path | None:
 
 
 def _choose(plan: Plan) -> Path | None:
+    from fauna.session.fastpath.select import lock_row, select
+
     if type(plan) is QueryPlan and plan.in_c:
         return select if plan.tables and plan.distribution is None and not plan.requirements.hashes else None
     if not isinstance(plan, (QueryPlan, InsertPlan, UpdatePlan, DeletePlan)):

@@ -10,9 +10,7 @@ from typing import Any, Final
 
 from fauna.errors import SqlError
 from fauna.execute.auto_increment import limit_of
-from fauna.execute.inserting import number_of
 from fauna.execute.run import Counts, upsert_affected
-from fauna.execute.writing import depends_on_row
 from fauna.plan.parameters import assignments
 from fauna.plan.writing import InsertPlan
 from fauna.result import Result
@@ -73,6 +71,8 @@ def insert_rows(flat: FlatPath, plan: InsertPlan, plans: Plans, replies: Replies
             counts.rows = [plan.echo(row) for row in rows] if plan.echoed else []
         is_moved, first = bool(first), 0
     except (EngineError, SqlError) as problem:
+        from fauna.execute.writing import depends_on_row
+
         if not depends_on_row(problem) or isinstance(problem, SqlError) and problem.errno in _OF_LOCKS:
             raise
         return None
@@ -131,6 +131,8 @@ def _in_turn(
                 counts.duplicates = counts.matched = counts.matched + 1
                 counts.changed += context.changed
                 counts.affected += upsert_affected(context.changed, found_rows=flat.session.client.found_rows)
+                from fauna.execute.inserting import number_of
+
                 if context.changed and auto >= 0 and returned:
                     own = counts.insert_id = number_of(returned[0][-1])
                     highest = max(highest, own if own <= limit_of(plan.columns[auto]) else 0)

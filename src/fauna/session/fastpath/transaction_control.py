@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
+from fauna import deferred
 from fauna.parser import ast
 from fauna.result import Result
 from fauna.result.packets import Replies
@@ -24,7 +24,7 @@ _KNOWN: Final = _STATEMENTS | {f"{words};": statement for words, statement in _S
 WORDS_CHARACTERS_MAX: Final = max(map(len, _KNOWN))
 _CHARACTERS_MAX: Final = 100
 # Frameworks quote a new name each time, so the parse cache never has these texts.
-_SAVEPOINT: Final = re.compile(r"(RELEASE )?SAVEPOINT `([A-Za-z0-9_]{1,64})`")
+_SAVEPOINT: Final = deferred.pattern(r"(RELEASE )?SAVEPOINT `([A-Za-z0-9_]{1,64})`")
 
 
 def of_savepoint(text: str) -> ast.Statement | None:

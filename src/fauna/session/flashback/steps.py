@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError, unsupported
+from fauna.nodes import immutable
 from fauna.parser import ast
 from fauna.result import Result
 from fauna.session.audit import hooks
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 CHANGES_MAX: Final = 100_000
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Undo:
     """A row to restore: its expected current value and its target value; None means that the row is absent."""
 

@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING
 
 from fauna.changes.reader import ChangeSource
+from fauna.deferred import component
 from fauna.execute.engine import stored_columns
-from fauna.follow.consistent_cut import Cuts
 from fauna.follow.file_copies import FileCopies
-from fauna.shard.chained import ChainedShard
 from fauna.shard.interrupt import Watch
 from fauna.txn.history import Indexer, Past
 from fauna.txn.retention import PrunedTable, Pruner, Retention
 from fauna.txn.storage import Storage
+
+if TYPE_CHECKING:
+    from fauna.follow.consistent_cut import Cuts
+    from fauna.shard.chained import ChainedShard
 
 
 class ChainServices:
@@ -27,16 +31,25 @@ class ChainServices:
         self.past = past
         self.shards: Callable[[], Sequence[ChainedShard]] = lambda: storage.shards
         self.retention = Retention(lambda: storage.shards, lambda: storage.catalog, storage.clock)
-        self.changes = ChangeSource(
-            lambda: storage.shards, past, storage.clock, storage.growth, lambda: storage.catalog, stored_columns(),
-            storage.database,
-        )  # fmt: skip
         self.server_id = os.urandom(16).hex()
-        self.cuts = Cuts(storage.database, lambda: storage.shards, past)
         self.copies = FileCopies(storage.directory.path)
         self._storage = storage
         self._indexer: Indexer | None = None
         self._pruner: Pruner | None = None
+
+    @component
+    def changes(self) -> ChangeSource:
+        storage = self._storage
+        return ChangeSource(
+            lambda: storage.shards, self.past, storage.clock, storage.growth, lambda: storage.catalog, stored_columns(),
+            storage.database,
+        )  # fmt: skip
+
+    @component
+    def cuts(self) -> Cuts:
+        from fauna.follow.consistent_cut import Cuts
+
+        return Cuts(self._storage.database, lambda: self._storage.shards, self.past)
 
     @property
     def is_kept(self) -> bool:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import os
 from collections.abc import Callable
-from functools import partial
 from pathlib import Path
 from resource import RLIMIT_NOFILE, getrlimit
 from typing import TYPE_CHECKING
@@ -19,18 +18,11 @@ from fauna.access.secrets.column_secrets import ColumnSecrets
 from fauna.access.secrets.hashed_text import Cost
 from fauna.access.secrets.hashes import Hashing
 from fauna.access.secrets.master_key import master_key_of
-from fauna.access.server_keys import sealing_key
-from fauna.backup.create import OpenDatabase
-from fauna.backup.errors import BackupError
-from fauna.backup.risks import backup_warnings
-from fauna.backup.runner import Backups
-from fauna.backup.secrets import secret_of
 from fauna.catalog.schema import Table
-from fauna.chain.checkpoints import Checkpoints
 from fauna.changes import chain_rows
-from fauna.changes.later_secrets import masked_since
 from fauna.clock import HybridClock, SystemClock
 from fauna.daemon_pool import DaemonPool
+from fauna.deferred import close_components, component
 from fauna.directories.roles import must_not_be_cache
 from fauna.errors import SqlError, StartError
 from fauna.execute.auto_increment import AutoIncrement
@@ -39,13 +31,10 @@ from fauna.execute.row_ids import RowIds
 from fauna.execute.scatter_gather import QueryResources
 from fauna.follow import ledger_mark
 from fauna.follow.inbox import followed, is_follower
-from fauna.follow.status import RunningLedger, Status
 from fauna.link.address import Address
 from fauna.plan.context import current
 from fauna.plan.program_functions import ProgramFunctions
-from fauna.resharding.mover import Mover
 from fauna.session.audit.trail import Trail
-from fauna.session.ddl.cluster_catalog import ClusterCatalog
 from fauna.session.events.runs import EventRuns
 from fauna.session.instance.chain_services import ChainServices
 from fauna.session.instance.process_list import Sessions
@@ -53,7 +42,6 @@ from fauna.session.instance.table_locks import TableLocks
 from fauna.session.instance.trouble import Trouble
 from fauna.session.instance.verifier import Verifier
 from fauna.session.plan_cache import PlanCache
-from fauna.session.remote.node import QueryNode
 from fauna.session.sequences import Sequences
 from fauna.session.status.current_names import CurrentNames
 from fauna.session.variables import GlobalVariables
@@ -69,8 +57,14 @@ from fauna.txn.storage import Storage
 from fauna.txn.xids import Xids
 
 if TYPE_CHECKING:
+    from fauna.backup.runner import Backups
+    from fauna.chain.checkpoints import Checkpoints
     from fauna.chain.witness import Witness
     from fauna.follow.follower import Follower
+    from fauna.follow.status import RunningLedger, Status
+    from fauna.resharding.mover import Mover
+    from fauna.session.ddl.cluster_catalog import ClusterCatalog
+    from fauna.session.remote.node import QueryNode
 
 SHARD_READERS = 8  # threads that read shards for queries over several
 
@@ -140,10 +134,7 @@ class Instance:
         past.gaps.load(storage.shards[0])
         if settings.chain:
             self.chain = ChainServices(storage, past)
-        self.backups = Backups(OpenDatabase(
-            storage.database, directory.path, lambda: tuple(storage.shards), past.instant, lambda: self.secrets.keys
-        ))  # fmt: skip
-        self.mover = Mover(storage)
+        self._past = past
         self.statistics = StatisticsGatherer(lambda: storage.shards, lambda: storage.catalog)
         self.variables: GlobalVariables = GlobalVariables(
             {
@@ -154,12 +145,9 @@ class Instance:
         )
         self.plans = PlanCache(settings.plan_cache_size)
         self.numbers: Numbers = Numbers(storage)
-        known = PasswordCache(directory.path / KNOWN_PASSWORDS, partial(sealing_key, directory.path))
+        known = PasswordCache(directory.path / KNOWN_PASSWORDS, self._sealing_key)
         self.accounts: Accounts = Accounts(storage.shards[0], known, settings.default_authentication_plugin)
         self.names = CurrentNames(lambda: storage.catalog)
-        self.checkpoints = Checkpoints(
-            directory.path, storage.database, lambda: [shard.chain.for_proofs() for shard in storage.shards if settings.chain]
-        )
         self.table_locks: TableLocks = TableLocks(SystemClock())
         self.sessions: Sessions = Sessions()
         self.sessions.counters.offloaded_count = lambda: storage.shards[0].count_offloaded
@@ -169,6 +157,31 @@ class Instance:
         self.accounts.published = self.sessions.refresh_privileges
         self.verifier = Verifier(storage)
         self.trouble = Trouble(storage)
+
+    @component
+    def backups(self) -> Backups:
+        from fauna.backup.create import OpenDatabase
+        from fauna.backup.runner import Backups
+
+        storage = self.storage
+        return Backups(OpenDatabase(
+            storage.database, storage.directory.path, lambda: tuple(storage.shards), self._past.instant, lambda: self.secrets.keys
+        ))  # fmt: skip
+
+    @component
+    def mover(self) -> Mover:
+        from fauna.resharding.mover import Mover
+
+        return Mover(self.storage)
+
+    @component
+    def checkpoints(self) -> Checkpoints:
+        from fauna.chain.checkpoints import Checkpoints
+
+        storage, has_chain = self.storage, self.settings.chain
+        return Checkpoints(
+            storage.directory.path, storage.database, lambda: [shard.chain.for_proofs() for shard in storage.shards if has_chain]
+        )
 
     @property
     def past(self) -> Past | None:
@@ -255,7 +268,14 @@ class Instance:
         )
         chain_rows.register(connection, lambda: self.chain.changes if self.chain is not None else None, self._masked_since)
 
+    def _sealing_key(self) -> bytes:
+        from fauna.access.server_keys import sealing_key
+
+        return sealing_key(self.storage.directory.path)
+
     def _masked_since(self, then: Table) -> frozenset[str]:
+        from fauna.changes.later_secrets import masked_since
+
         now = then if self.past is None else self.past.fate(then).granted
         return masked_since(then, now, current().session.may_decrypt)
 
@@ -276,11 +296,11 @@ class Instance:
         self.sessions.close()
         self.table_locks.close()
         self.audit.close()
-        self.mover.close()
+        close_components(self, "mover")
         self.numbers.sequences.close()
         if self.chain is not None:
-            self.chain.changes.close()
-        self.backups.close()
+            close_components(self.chain, "changes")
+        close_components(self, "backups")
         if self.chain is not None:
             self.chain.close()
         self.means.hashing.close()
@@ -334,6 +354,10 @@ def started_witness(settings: Settings, checkpoints: Checkpoints) -> Witness:
 
 def start_archiving(settings: Settings, backups: Backups) -> None:
     """Start the configured automatic backup; raise StartError if its target or secret is unusable."""
+    from fauna.backup.errors import BackupError
+    from fauna.backup.risks import backup_warnings
+    from fauna.backup.secrets import secret_of
+
     try:
         secret = secret_of("", "", settings.backup_passphrase, settings.backup_key_file)
         backups.archive(Path(settings.archive_target).absolute(), settings.archive_interval, secret)

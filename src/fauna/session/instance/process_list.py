@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import threading
 import time
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from fauna.access.acl import Name
 from fauna.access.redaction import without_secrets
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.secret_names import secret_names
 from fauna.errors import error
-from fauna.session.client_info import ClientInfo
 from fauna.session.plan_scope import PlanScope
 from fauna.session.privileges.admission import Admission
 from fauna.session.privileges.security_context import SecurityContext
@@ -24,6 +23,9 @@ from fauna.session.transactions import Transactions
 from fauna.session.variables import SessionVariables
 from fauna.shard.interrupt import Watch
 from fauna.sql.information_schema import Process
+
+if TYPE_CHECKING:
+    from fauna.session.client_info import ClientInfo
 
 
 class Connected(Protocol):

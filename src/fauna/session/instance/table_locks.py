@@ -5,11 +5,12 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Mapping, Set
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from fauna.clock import Clock
 from fauna.errors import error
+from fauna.nodes import immutable
 from fauna.shard.deadlines import Deadlines
 from fauna.ticket import TimedWait
 
@@ -27,7 +28,7 @@ def _overlap(one: TableKey, other: TableKey) -> bool:
     return EVERYTHING in (one, other) or one[0] == other[0] and (one[1] == other[1] or not one[1] or not other[1])
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Lock:
     """The tables that a session has locked.  While `pending`, the lock waits for open transactions, which may continue."""
 

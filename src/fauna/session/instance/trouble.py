@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import logging
-import re
-import shutil
 from collections.abc import Iterable
 from contextlib import closing
 from time import monotonic
 from typing import Final
 
+from fauna import deferred
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError, error
 from fauna.execute.engine import configure
@@ -19,7 +18,7 @@ _LOG: Final = logging.getLogger("fauna")
 _REPEAT_S: Final = 60.0  # how long a message is not logged again, and a table is not examined again
 _SEARCH_S: Final = 1.0  # how long a failed statement may look for the damaged table
 _FREE_BYTES_MIN: Final = 1 << 20
-_WORD: Final = re.compile(r"`([^`]+)`|([\w$]+)")
+_WORD: Final = deferred.pattern(r"`([^`]+)`|([\w$]+)")
 
 
 class Trouble:
@@ -50,6 +49,8 @@ class Trouble:
         return is_full
 
     def _free_bytes(self) -> int:
+        import shutil
+
         return shutil.disk_usage(self._storage.directory.path).free
 
     def _commits(self) -> int:

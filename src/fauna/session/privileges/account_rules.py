@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.access.acl import Option, StoredAccount
 from fauna.errors import SqlError, error
-from fauna.session.client_info import ClientInfo
+
+if TYPE_CHECKING:
+    from fauna.session.client_info import ClientInfo
 
 DAY_S: Final = 86_400
 

@@ -7,18 +7,20 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.access.acl import Name, Option, StoredAccount
 from fauna.errors import SqlError, error
-from fauna.session.client_info import ClientInfo
+from fauna.nodes import mutable
 from fauna.session.privileges.account_rules import refusal
+
+if TYPE_CHECKING:
+    from fauna.session.client_info import ClientInfo
 
 HOUR_S: Final = 3600.0
 
 
-@dataclass(slots=True)
+@mutable
 class Usage:
     """The resource usage of an account in the current hour."""
 

@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
-from fauna.access import denied_errors
+from fauna import deferred
 from fauna.access.acl import Name
-from fauna.access.denied_errors import Who
 from fauna.access.privileges import ANY_OF_ROWS, GrantedPrivileges, RequiredPrivilege
 from fauna.errors import SqlError, error
 from fauna.parser import ast
-from fauna.parser.cte_scope import table_references
 from fauna.parser.privilege_words import DECRYPT
 from fauna.plan.hidden_values import HIDING
 from fauna.plan.required_privileges import RequiredPrivileges
@@ -21,6 +18,7 @@ from fauna.session.privileges.definers import must_exist
 from fauna.sql.bind.context import BindContext
 
 if TYPE_CHECKING:
+    from fauna.access.denied_errors import Who
     from fauna.session.state import State
 
 
@@ -121,18 +119,22 @@ def may_name(session: State, requirements: RequiredPrivileges) -> None:
 
 def must_hold(session: State, requirements: Sequence[RequiredPrivilege]) -> None:
     """Raise the error for the first privilege that the session lacks."""
+    from fauna.access import denied_errors
+
     if session.security.granted_privileges is not None:
         denied_errors.must_hold(session.security.granted_privileges, requirements, _denied_account(session))
 
 
 def _denied_account(session: State) -> Who:
+    from fauna.access.denied_errors import Who
+
     if session.security.definer:
         user, _, host = session.security.definer.rpartition("@")
         return Who(Name(user, host), host)
     return Who(session.security.account, session.client.host)
 
 
-_UNKNOWN_COLUMN: Final = re.compile(r"Unknown column '(?:[^']*\.)?([^'.]+)'")
+_UNKNOWN_COLUMN: Final = deferred.pattern(r"Unknown column '(?:[^']*\.)?([^'.]+)'")
 
 
 def refusal_of_failed(
@@ -147,6 +149,8 @@ def refusal_of_failed(
 
     `ask` is the check that the plan would have had, so that the refusal is the same.
     """
+    from fauna.parser.cte_scope import table_references
+
     granted_privileges = session.security.granted_privileges
     if granted_privileges is None:
         return None

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from fauna.access.accounts import Accounts
 from fauna.access.acl import NO_PRIVILEGES, AclSnapshot, Name
 from fauna.access.privileges import GrantedPrivileges
 from fauna.access.subjects import Subject
-from fauna.session.client_info import ClientInfo
 from fauna.session.privileges.account_rules import is_restricted
+
+if TYPE_CHECKING:
+    from fauna.session.client_info import ClientInfo
 
 
 class Principal(NamedTuple):

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fauna.bounded_cache import BoundedCache
-from fauna.catalog.pinning import with_programs_of
 from fauna.catalog.schema import Catalog
 from fauna.sqltypes import Stored
 
@@ -49,6 +48,8 @@ class RoutineCache:
 
     def merged(self, pinned: Catalog, latest: Catalog) -> Catalog:
         """Return `with_programs_of` these catalogs, which is computed once for all rows of a statement."""
+        from fauna.catalog.pinning import with_programs_of
+
         if pinned is latest:
             return latest
         last = self._merged

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from fauna.session.as_of import DEFAULT
 from fauna.session.privileges.definers import act_as, must_exist
 from fauna.session.privileges.security_context import Principal
-from fauna.session.routines.linked import RoutineEnvironment
 
 if TYPE_CHECKING:
     from fauna.access.privileges import GrantedPrivileges
     from fauna.session.plan_scope import PlanScope
+    from fauna.session.routines.linked import RoutineEnvironment
     from fauna.session.state import State
 
 

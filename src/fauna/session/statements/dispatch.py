@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from importlib import import_module
 from typing import Any, Final, NamedTuple
 
+from fauna import deferred
 from fauna.access.privileges import RequiredPrivilege
 from fauna.ddl.plan_ddl import DDL_STATEMENTS
 from fauna.errors import STOPPED, SqlError, error, unsupported
@@ -23,21 +23,18 @@ from fauna.parser.ast import routines as routine_ast
 from fauna.parser.ast import triggers as trigger_ast
 from fauna.result import LocalInfile, Result
 from fauna.session import table_access
-from fauna.session.accounts import dumped_procedures, dumped_system_tables, grants, roles, routine_grants, users
 from fauna.session.accounts.names import lacks
 from fauna.session.audit import hooks
-from fauna.session.call import session_state, stored_procedures
+from fauna.session.call import session_state
 from fauna.session.ddl import run_ddl
-from fauna.session.evaluation import evaluate, evaluate_all, plain_value
-from fauna.session.events.schedule import define_event
-from fauna.session.privileges import read_scope, required, required_show
+from fauna.session.privileges import required, required_show
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.clauses import with_clauses
 from fauna.session.privileges.required import RequiredPrivileges, checked_when_run, nothing, on_server
 from fauna.session.remote.limits import must_run_on_cluster
 from fauna.session.state import State
-from fauna.session.statements import lock_tables, prepare, show, table_maintenance, transaction, xa
 from fauna.session.statements import set as set_statement
+from fauna.session.statements import transaction
 from fauna.session.status.session_counters import counted
 from fauna.sql.parameter_substitution import filled
 from fauna.sqltypes import MustMove
@@ -55,14 +52,9 @@ _ID_DIGITS_MAX: Final = 18
 Run = Callable[[State, Any], Result | LocalInfile]
 
 
-def _on_first_use(module: str, function: str) -> Run:
-    """Return a handler from a large module of `fauna.session`, which an idle server need not hold in memory."""
-
-    def run(session: State, statement: Any) -> Result | LocalInfile:
-        handler: Run = getattr(import_module(f"fauna.session.{module}"), function)
-        return handler(session, statement)
-
-    return run
+def _handler(module: str, function: str) -> Run:
+    """Return a handler from a module of `fauna.session`, which is imported on first use."""
+    return deferred.function(f"fauna.session.{module}", function)
 
 
 def _replanned(run: Run) -> Run:
@@ -123,6 +115,8 @@ def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | Local
     if running.params and isinstance(statement, _FILLED):
         statement, running.params = filled(statement, dict(enumerate(running.params)), session.zone()), ()
     if session.client.read_scope:
+        from fauna.session.privileges import read_scope
+
         read_scope.must_allow_in_session(statement)
     if session.remote is not None:
         must_run_on_cluster(statement)
@@ -204,6 +198,8 @@ def _use(session: State, statement: ast.Use) -> Result:
 
 
 def _kill(session: State, statement: ast.Kill) -> Result:
+    from fauna.session.evaluation import evaluate, plain_value
+
     value = plain_value(*evaluate(session, statement.connection))
     if isinstance(value, str) and value.isdecimal() and len(value) <= _ID_DIGITS_MAX:  # a driver has quoted the id
         value = int(value)
@@ -225,6 +221,8 @@ def _kill(session: State, statement: ast.Kill) -> Result:
 
 def _do(session: State, statement: ast.Do) -> Result:
     """Compute the expressions in one query, so that a failure undoes what the functions of all of them have written."""
+    from fauna.session.evaluation import evaluate_all
+
     if not statement.exprs:  # a prepared text that is only a comment
         return session.done()
     try:
@@ -242,6 +240,8 @@ def _do(session: State, statement: ast.Do) -> Result:
 
 
 def _set_password(session: State, statement: ast.SetPassword) -> Result:
+    from fauna.session.accounts import users
+
     if statement.settings is not None:
         set_statement.set_variables(session, statement.settings)
     return users.change_password(session, statement)
@@ -252,14 +252,20 @@ def _unsupported(session: State, statement: ast.Unsupported) -> Result:
 
 
 def _define(session: State, statement: ast.Statement) -> Result:
+    from fauna.session.accounts import dumped_system_tables
+
     if session.variables.values["sql_if_exists"] and hasattr(statement, "if_exists"):
         statement = replace(statement, if_exists=True)  # type: ignore[call-arg]
     if dumped_system_tables.defines(session, statement):
         return dumped_system_tables.skip_dump_ddl(session, statement)
     result = session.guarded(lambda: run_ddl.run(session, statement))  # it may run a SELECT
     if isinstance(statement, ast.DropTable):
+        from fauna.session.statements import lock_tables
+
         lock_tables.unlock_if_dropped(session)
     if isinstance(statement, ast.CreateDatabase) and session.dump.procedures:
+        from fauna.session.accounts import dumped_procedures
+
         dumped_procedures.database_made(session, statement.name)
         result.warnings = session.diagnostics.context.warnings_count
     return result
@@ -273,6 +279,8 @@ def _alter_database(session: State, statement: ast.AlterDatabase) -> Result:
 
 
 def _create_routine(session: State, statement: ast.CreateProcedure) -> Result:
+    from fauna.session.accounts import routine_grants
+
     name = statement.procedure.schema or session.database or "", statement.procedure.name
     before = session.storage.catalog.routine(statement.kind, *name)
     result = _define(session, statement)
@@ -282,6 +290,8 @@ def _create_routine(session: State, statement: ast.CreateProcedure) -> Result:
 
 
 def _drop_routine(session: State, statement: ast.DropProcedure) -> Result:
+    from fauna.session.accounts import routine_grants
+
     result = _define(session, statement)
     routine_grants.routine_dropped(session, statement)
     return result
@@ -317,8 +327,8 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     routine_ast.AlterRoutine: _ddl(required.alter_routine),
     trigger_ast.CreateTrigger: _ddl(required.create_trigger),
     trigger_ast.DropTrigger: _ddl(required.drop_trigger),
-    event_ast.CreateEvent: _ddl(required.event, define_event),
-    event_ast.AlterEvent: _ddl(required.event, define_event),
+    event_ast.CreateEvent: _ddl(required.event, _handler("events.schedule", "define_event")),
+    event_ast.AlterEvent: _ddl(required.event, _handler("events.schedule", "define_event")),
     event_ast.DropEvent: _ddl(required.event),
     policy_ast.CreatePolicy: _ddl(required.policy),
     policy_ast.AlterPolicy: _ddl(required.policy),
@@ -330,58 +340,60 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     ast.Savepoint: Kind(transaction.savepoint, nothing),
     ast.ReleaseSavepoint: Kind(transaction.release, nothing),
     ast.SetTransaction: Kind(transaction.set_transaction, required.set_transaction),
-    ast.LockTables: Kind(lock_tables.lock_tables, required.lock_tables, ends=True, long=True),
-    ast.UnlockTables: Kind(lock_tables.unlock_tables, nothing, long=True),
-    ast.XaStart: Kind(xa.start, nothing),
-    ast.XaEnd: Kind(xa.end, nothing),
-    ast.XaPrepare: Kind(xa.prepare, nothing, long=True),
-    ast.XaCommit: Kind(xa.commit, nothing, long=True),
-    ast.XaRollback: Kind(xa.rollback, nothing, long=True),
-    ast.XaRecover: Kind(xa.recover, nothing),
+    ast.LockTables: Kind(_handler("statements.lock_tables", "lock_tables"), required.lock_tables, ends=True, long=True),
+    ast.UnlockTables: Kind(_handler("statements.lock_tables", "unlock_tables"), nothing, long=True),
+    ast.XaStart: Kind(_handler("statements.xa", "start"), nothing),
+    ast.XaEnd: Kind(_handler("statements.xa", "end"), nothing),
+    ast.XaPrepare: Kind(_handler("statements.xa", "prepare"), nothing, long=True),
+    ast.XaCommit: Kind(_handler("statements.xa", "commit"), nothing, long=True),
+    ast.XaRollback: Kind(_handler("statements.xa", "rollback"), nothing, long=True),
+    ast.XaRecover: Kind(_handler("statements.xa", "recover"), nothing),
     # the session
     ast.SetStatement: Kind(set_statement.set_variables, checked_when_run),
     ast.SetForStatement: Kind(set_statement.set_for, checked_when_run),
     ast.Use: Kind(_use, checked_when_run),
     ast.Do: Kind(_do, checked_when_run, long=True),
-    ast.PrepareStatement: Kind(prepare.prepare, checked_when_run, again=False),
-    ast.ExecuteStatement: Kind(prepare.execute, checked_when_run, again=False),
-    ast.ExecuteImmediate: Kind(prepare.execute, checked_when_run, again=False),
-    ast.DeallocateStatement: Kind(prepare.deallocate, nothing, again=False),
-    ast.CallProcedure: Kind(stored_procedures.call, checked_when_run, again=False),
-    routine_ast.Compound: Kind(stored_procedures.run_compound, checked_when_run, again=False),
+    ast.PrepareStatement: Kind(_handler("statements.prepare", "prepare"), checked_when_run, again=False),
+    ast.ExecuteStatement: Kind(_handler("statements.prepare", "execute"), checked_when_run, again=False),
+    ast.ExecuteImmediate: Kind(_handler("statements.prepare", "execute"), checked_when_run, again=False),
+    ast.DeallocateStatement: Kind(_handler("statements.prepare", "deallocate"), nothing, again=False),
+    ast.CallProcedure: Kind(_handler("call.stored_procedures", "call"), checked_when_run, again=False),
+    routine_ast.Compound: Kind(_handler("call.stored_procedures", "run_compound"), checked_when_run, again=False),
     # metadata
-    ast.Show: Kind(show.show, required_show.show, again=False),
-    ast.Describe: Kind(show.show, required_show.describe, again=False),
-    ast.Explain: Kind(_replanned(_on_first_use("explain.table", "explain")), checked_when_run, long=True),
+    ast.Show: Kind(_handler("statements.show", "show"), required_show.show, again=False),
+    ast.Describe: Kind(_handler("statements.show", "show"), required_show.describe, again=False),
+    ast.Explain: Kind(_replanned(_handler("explain.table", "explain")), checked_when_run, long=True),
     # rows
-    ast.LoadData: Kind(_on_first_use("statements.load_data", "start"), required.load_data, writes=True),
+    ast.LoadData: Kind(_handler("statements.load_data", "start"), required.load_data, writes=True),
     ast.FlashbackTable: Kind(
-        _replanned(_on_first_use("flashback.table", "table")), required.flashback_table, writes=True, ends=True, long=True
+        _replanned(_handler("flashback.table", "table")), required.flashback_table, writes=True, ends=True, long=True
     ),
     ast.FlashbackTransaction: Kind(
-        _replanned(_on_first_use("flashback.transaction", "transaction")), checked_when_run, writes=True, ends=True, long=True
+        _replanned(_handler("flashback.transaction", "transaction")), checked_when_run, writes=True, ends=True, long=True
     ),
     # the server
-    ast.AdminTables: Kind(_replanned(table_maintenance.admin_tables), required.admin_tables, ends=True, long=True),
-    ast.Flush: Kind(table_maintenance.flush, on_server("RELOAD"), ends=True, long=True),
+    ast.AdminTables: Kind(
+        _replanned(_handler("statements.table_maintenance", "admin_tables")), required.admin_tables, ends=True, long=True
+    ),
+    ast.Flush: Kind(_handler("statements.table_maintenance", "flush"), on_server("RELOAD"), ends=True, long=True),
     ast.Kill: Kind(_kill, checked_when_run),
     # accounts
     ast.SetPassword: Kind(_set_password, checked_when_run, writes=True, ends=True, long=True, local=True),
-    account_ast.CreateUser: _of_accounts(users.create_user),
-    account_ast.AlterUser: _of_accounts(users.alter_user, checked_when_run),
-    account_ast.DropUser: _of_accounts(users.drop_user),
-    account_ast.RenameUser: _of_accounts(users.rename_user),
-    account_ast.CreateRole: _of_accounts(roles.create_role, required.create_role),
-    account_ast.DropRole: _of_accounts(roles.drop_role),
-    account_ast.Grant: _of_accounts(grants.grant, checked_when_run),
-    account_ast.GrantProxy: _of_accounts(grants.grant_proxy, checked_when_run),
-    account_ast.RevokeProxy: _of_accounts(grants.revoke_proxy, checked_when_run),
-    account_ast.Revoke: _of_accounts(grants.revoke, checked_when_run),
-    account_ast.RevokeAll: _of_accounts(grants.revoke_all, required.revoke_all),
-    account_ast.GrantRole: _of_accounts(roles.grant_role, checked_when_run),
-    account_ast.RevokeRole: _of_accounts(roles.revoke_role, checked_when_run),
-    account_ast.SetDefaultRole: _of_accounts(roles.set_default_role, checked_when_run),
-    account_ast.SetRole: Kind(roles.set_role, checked_when_run),
+    account_ast.CreateUser: _of_accounts(_handler("accounts.users", "create_user")),
+    account_ast.AlterUser: _of_accounts(_handler("accounts.users", "alter_user"), checked_when_run),
+    account_ast.DropUser: _of_accounts(_handler("accounts.users", "drop_user")),
+    account_ast.RenameUser: _of_accounts(_handler("accounts.users", "rename_user")),
+    account_ast.CreateRole: _of_accounts(_handler("accounts.roles", "create_role"), required.create_role),
+    account_ast.DropRole: _of_accounts(_handler("accounts.roles", "drop_role")),
+    account_ast.Grant: _of_accounts(_handler("accounts.grants", "grant"), checked_when_run),
+    account_ast.GrantProxy: _of_accounts(_handler("accounts.grants", "grant_proxy"), checked_when_run),
+    account_ast.RevokeProxy: _of_accounts(_handler("accounts.grants", "revoke_proxy"), checked_when_run),
+    account_ast.Revoke: _of_accounts(_handler("accounts.grants", "revoke"), checked_when_run),
+    account_ast.RevokeAll: _of_accounts(_handler("accounts.grants", "revoke_all"), required.revoke_all),
+    account_ast.GrantRole: _of_accounts(_handler("accounts.roles", "grant_role"), checked_when_run),
+    account_ast.RevokeRole: _of_accounts(_handler("accounts.roles", "revoke_role"), checked_when_run),
+    account_ast.SetDefaultRole: _of_accounts(_handler("accounts.roles", "set_default_role"), checked_when_run),
+    account_ast.SetRole: Kind(_handler("accounts.roles", "set_role"), checked_when_run),
     ast.Unsupported: Kind(_unsupported, nothing),
 }
 """The statement kinds, by the class of the syntax tree."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, fields, is_dataclass, replace
+from dataclasses import fields, is_dataclass, replace
 from itertools import chain
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -14,6 +14,7 @@ from fauna.catalog.charsets import charset_of, must_charset
 from fauna.catalog.schema import Column, Table
 from fauna.errors import STOPPED, SqlError, error, unsupported
 from fauna.execute.bulk_insert import FileRows
+from fauna.nodes import immutable
 from fauna.parser import ast
 from fauna.parser.trees import replaced
 from fauna.plan.context import StatementContext
@@ -51,7 +52,7 @@ _RESTARTS_MAX: Final = 8
 _PASSWORD: Final = SqlType(Kind.LONGTEXT, BYTES_MAX[Kind.LONGTEXT], collation="utf8mb4_bin")
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Target:
     """The destination of a field: a column or a user variable.  A generated column takes no field."""
 

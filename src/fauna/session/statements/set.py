@@ -13,7 +13,6 @@ from fauna.parser import ast
 from fauna.result import LocalInfile, Result
 from fauna.session import as_of, table_access
 from fauna.session.audit import hooks
-from fauna.session.evaluation import argument_value, evaluate
 from fauna.session.function_calls import atomically, has_side_effects, one_snapshot
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.required_set import required_to_set
@@ -139,6 +138,8 @@ def _value_of(session: State, item: _Item) -> Any:
     if isinstance(item, ast.SetNames):
         return None
     if isinstance(item, ast.SetUserVariable):
+        from fauna.session.evaluation import evaluate
+
         return kept(*evaluate(session, item.value))
     variable = must_variable(item.name)
     name, of_server = variable.name, item.scope == "GLOBAL"
@@ -200,6 +201,8 @@ def _as_written(expr: ast.Expr | None) -> object:
 def _variable_value(session: State, expr: ast.Expr) -> Any:
     if (written := _as_written(expr)) is not None:
         return written
+    from fauna.session.evaluation import argument_value
+
     sql_type, value = argument_value(session, expr)
     if value is None:
         return None

@@ -9,11 +9,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import Enum
 from typing import Final
 
 from fauna.errors import SqlError, error
+from fauna.nodes import immutable
 from fauna.parser.ast import Xid
 
 _REASONS: Final = {1205: "XA_RBTIMEOUT", 1213: "XA_RBDEADLOCK"}
@@ -36,7 +37,7 @@ class Ending(Enum):
     OPEN = "open"  # rolled back without having been prepared
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Own:
     """A session's XA transaction.  `reason` is the name of the error that made it ROLLBACK ONLY."""
 

@@ -9,9 +9,7 @@ from typing import Final
 
 from fauna.bounded_cache import BoundedCache
 from fauna.clock import shown
-from fauna.metrics.latency import percentile_us
 from fauna.native.library import Histogram
-from fauna.parser.digest_text import READ_MAX, common_digest_text, savepoint_digest_text
 from fauna.parser.normalize import normalize
 from fauna.sqltypes import Row
 
@@ -60,6 +58,8 @@ class Digests:
         """Return a statement's digest. `key` is its key in the plan cache, or "" if the caller does not have that.
 
         earlier: other parser flags under which the statement may have been parsed."""
+        from fauna.parser.digest_text import READ_MAX, common_digest_text, savepoint_digest_text
+
         is_known = bool(key)
         key = key or text
         if len(key) > READ_MAX:
@@ -99,6 +99,8 @@ class Digests:
 
     def rows(self) -> Iterator[Row]:
         """Yield the rows of `fauna.statements`, the highest total time first."""
+        from fauna.metrics.latency import percentile_us
+
         with self._lock:
             digests = sorted(self._by_text.values(), key=lambda each: -each.latencies.total_us)
         for digest in digests:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from typing import Final
 
 from fauna.errors import error
+from fauna.nodes import mutable
 from fauna.result.offload import OffloadedCounts
 
 NEVER: Final = tuple(
@@ -31,7 +31,7 @@ OF_ENGINE: Final = ("Innodb_", "Handler_", "Select_", "Sort_", "Created_tmp_", "
 """The name prefixes of counters that are counted where the rows are stored."""
 
 
-@dataclass(slots=True)
+@mutable
 class Counters:
     """The server-wide counters.  Only the event loop writes them, so they need no locks.
 

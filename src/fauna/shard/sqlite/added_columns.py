@@ -5,14 +5,15 @@ SQLite checks every row of a STRICT table after it has added a column. A plain c
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
 
 import apsw
 
-_ADDS: Final = re.compile(r"ALTER TABLE t\d+ ADD COLUMN ")
+from fauna import deferred
+
+_ADDS: Final = deferred.pattern(r"ALTER TABLE t\d+ ADD COLUMN ")
 
 
 @contextmanager

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Any, Final
 
 import apsw
 
+from fauna.nodes import immutable
 from fauna.sqltypes import Stored
 
 Execute = Callable[[str], apsw.Cursor]
@@ -16,7 +16,7 @@ _VIRTUAL: Final = 2
 _STORED: Final = 3
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Column:
     """A column in SQLite.
 
@@ -35,7 +35,7 @@ class Column:
     computed: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Columns:
     """The columns of a table; empty if the table does not exist."""
 

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
 from typing import Final
 
+from fauna import deferred
 from fauna.catalog.schema import TEMPORARY_IDS
+from fauna.nodes import immutable
 
-_NUMBERED: Final = re.compile(r"[a-z]+(\d+)", re.ASCII)
+_NUMBERED: Final = deferred.pattern(r"[a-z]+(\d+)", re.ASCII)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class EngineSettings:
     """The limits and options of the engine.
 

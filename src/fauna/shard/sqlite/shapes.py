@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Hashable, Sequence
-from dataclasses import dataclass
 from functools import partial
 from operator import itemgetter
 from typing import Any, Final
 
 import apsw
 
+from fauna import deferred
+from fauna.nodes import immutable
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.searches import key_prefix
 from fauna.shard.sqlite.columns import is_without_rowid, read_columns
@@ -27,8 +28,8 @@ UNKNOWN_KEY: Final = (object(),)
 """The key of a row whose VIRTUAL columns cannot be computed. It may equal any other."""
 HIDDEN_ROWID: Final = "_rowid"
 _EXPRESSION: Final = -2  # the column number that SQLite reports for an index part that is an expression
-_PREFIX: Final = re.compile(r"substr\((\w+), 1, (\d+)\)", re.ASCII)
-_OF_EMPTY: Final = re.compile(r"i\d+_\d+e")  # the partial index of empty prefixes, which the key's main index covers here
+_PREFIX: Final = deferred.pattern(r"substr\((\w+), 1, (\d+)\)", re.ASCII)
+_OF_EMPTY: Final = deferred.pattern(r"i\d+_\d+e")  # the partial index of empty prefixes, which the key's main index covers here
 _DEFINITION: Final = "SELECT sql FROM sqlite_schema WHERE name = ?"
 
 
@@ -61,7 +62,7 @@ def comparable(positions: Sequence[int], collations: Sequence[str], equal_key: E
     return key_of
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Shape:
     """A table in SQLite. Positions count the stored columns, which are all but the VIRTUAL ones.
 

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
-from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import apsw
 
@@ -17,22 +16,19 @@ from fauna.clock import HybridClock
 from fauna.directories import sync_directory
 from fauna.errors import FaunaError, StartError, error
 from fauna.metrics.engine_counters import Paging
+from fauna.nodes import immutable
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.result.packets import PacketForm, Packets
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.interrupt import Watch
 from fauna.shard.searches import Params
-from fauna.shard.shadow import FilledShadow, Shadow, ShadowPlan
 from fauna.shard.shard import Planned, TransactionOptions, locked
 from fauna.shard.sqlite.chain.block_sealer import Sealer
 from fauna.shard.sqlite.chain.pruning import Pruning
-from fauna.shard.sqlite.chain.shard_chain import ShardChain
 from fauna.shard.sqlite.connection import Configure, Handle, open_connection, open_for_thread
 from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.fastpath_stream import PacketStream
 from fauna.shard.sqlite.file_format import check_format, drop_left_shadows
 from fauna.shard.sqlite.history.shard_history import ShardHistory
-from fauna.shard.sqlite.history.versions import Versions
 from fauna.shard.sqlite.history.versions_file import versions_file
 from fauna.shard.sqlite.page_caches import PageCache, PageCaches
 from fauna.shard.sqlite.read_transactions import ReadTransactions
@@ -40,7 +36,6 @@ from fauna.shard.sqlite.reader_pool import AnyRows, ReaderPool
 from fauna.shard.sqlite.reader_threads import ReaderThreads
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shapes import EqualKey, binary_equal_key
-from fauna.shard.sqlite.statistics import SqliteStatistics
 from fauna.shard.sqlite.transactions.commits import Commit, recover
 from fauna.shard.sqlite.transactions.engine import Engine
 from fauna.shard.sqlite.transactions.exclusive import Exclusive
@@ -56,6 +51,13 @@ from fauna.shard.sqlite.writer import MOMENT_S, ShardFile
 from fauna.sqltypes import MustMove
 from fauna.upgrade.virtual_indexes import rebuild_outdated
 
+if TYPE_CHECKING:
+    from fauna.shard.shadow import FilledShadow, Shadow, ShadowPlan
+    from fauna.shard.sqlite.chain.shard_chain import ShardChain
+    from fauna.shard.sqlite.fastpath_stream import PacketStream
+    from fauna.shard.sqlite.history.versions import Versions
+    from fauna.shard.sqlite.statistics import SqliteStatistics
+
 _READ_META: Final = "SELECT value FROM fauna_meta WHERE key = ?1"
 _NOTE: Final = "INSERT INTO fauna_meta VALUES (?1, ?2) ON CONFLICT DO NOTHING"
 _READ_COUNTER: Final = "SELECT next FROM auto_increment WHERE table_id = ?1"
@@ -65,7 +67,7 @@ _SEALED_AT: Final = (
 _WATCHED_ROWS_MAX: Final = 500_000
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Callbacks:
     """Extensions for SQLite connections.
 
@@ -384,6 +386,8 @@ class SqliteShard:
     @property
     def chain(self) -> ShardChain:
         """Return the shard's chain."""
+        from fauna.shard.sqlite.chain.shard_chain import ShardChain
+
         return ShardChain(self)
 
     def genesis(self) -> bytes:
@@ -417,6 +421,8 @@ class SqliteShard:
 
     @property
     def statistics(self) -> SqliteStatistics:
+        from fauna.shard.sqlite.statistics import SqliteStatistics
+
         return SqliteStatistics(self)
 
     @property
@@ -475,6 +481,8 @@ class SqliteShard:
         return is_complete
 
     def _open_versions(self) -> Versions:
+        from fauna.shard.sqlite.history.versions import Versions
+
         if self._closed:
             raise error("UNKNOWN_ERROR", "the shard is closed")
         return Versions(self.path, lambda: self._open_reader().connection, self._configure)

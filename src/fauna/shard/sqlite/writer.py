@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from itertools import chain
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import apsw
 
@@ -30,12 +30,14 @@ from fauna.shard.sqlite.chain.block_sealer import Sealer
 from fauna.shard.sqlite.connection import Handle, Mode
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import is_index, silence_triggers
-from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.reader_pool import AnyRows, StreamRows, run_streamed
 from fauna.shard.sqlite.row_writer import RowWriter
 from fauna.shard.sqlite.wal.checkpoint import WalCheckpointer
 from fauna.shard.stamp import Stamp
 from fauna.sqltypes import MustMove
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.parts import ShardParts
 
 _LOG: Final = logging.getLogger(__name__)
 MOMENT_S: Final = 0.02

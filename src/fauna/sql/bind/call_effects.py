@@ -8,17 +8,20 @@ from fauna.catalog.schema import Table
 from fauna.ir.expressions import Op, is_constant
 from fauna.ir.operations import CallbackFunction
 from fauna.sql.bind.context import BindContext
-from fauna.sql.routines.stored import has_effects, may_read, reads_tables
 
 
 def calls_have_effects(context: BindContext) -> bool:
     """Return whether a function bound so far must run exactly once per row.  A Python function is assumed to have effects."""
+    from fauna.sql.routines.stored import has_effects
+
     found = [context.catalog.routine("FUNCTION", schema, name) for schema, name in context.needed.functions]
     return any(function is None or has_effects(context.catalog, function) for function in found)
 
 
 def calls_read_tables(context: BindContext) -> bool:
     """Tell whether a stored function that is bound so far may see the rows that its statement has written."""
+    from fauna.sql.routines.stored import reads_tables
+
     found = [context.catalog.routine("FUNCTION", schema, name) for schema, name in context.needed.functions]
     return any(function is not None and reads_tables(context.catalog, function) for function in found)
 
@@ -27,6 +30,8 @@ def has_call_with_effects(context: BindContext, tree: Op) -> bool:
     """Tell whether an expression, subqueries aside, calls a stored function that has effects and is not DETERMINISTIC."""
     if not context.needed.functions:
         return False
+    from fauna.sql.routines.stored import has_effects
+
     if isinstance(tree.operation, CallbackFunction) and tree.operation.name == "routine_":
         function = context.catalog.routine("FUNCTION", str(tree.operation.first[0]), str(tree.operation.first[1]))
         if function is not None and not function.deterministic and has_effects(context.catalog, function):
@@ -38,6 +43,8 @@ def depends_on_writes(context: BindContext, node: object, written: Sequence[Tabl
     """Tell whether the node itself calls a stored function that has effects, or may read what writing these tables changes.
 
     A DETERMINISTIC function of constants is a constant."""
+    from fauna.sql.routines.stored import has_effects, may_read
+
     if not isinstance(node, Op) or not isinstance(node.operation, CallbackFunction) or node.operation.name != "routine_":
         return False
     function = context.catalog.routine("FUNCTION", str(node.operation.first[0]), str(node.operation.first[1]))

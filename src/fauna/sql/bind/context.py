@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from fauna.access.subjects import Subject
 from fauna.catalog.schema import Catalog, Table
 from fauna.ir.expressions import BoundQuery
-from fauna.nodes import immutable, replace
+from fauna.nodes import immutable, mutable, replace
 from fauna.parser import ast
 from fauna.plan.compiler import Compiler
 from fauna.plan.program_functions import ProgramFunction
@@ -121,7 +121,7 @@ class RebindOptions:
     constants_by_row: bool = False
 
 
-@dataclass(slots=True)
+@mutable
 class BindContext:
     """The inputs of binding one statement, and the information collected meanwhile.
 

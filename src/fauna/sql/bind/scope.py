@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import partial
 from typing import Final, Literal, NamedTuple
 
 from fauna.errors import error
 from fauna.ir.expressions import ColumnRef, OutputColumn, Typed, has_aggregate
-from fauna.nodes import replace
+from fauna.nodes import mutable, replace
 from fauna.parser import ast
 from fauna.sql.bind.bound_trees import with_outer
 from fauna.sql.bind.queries.stages import Stage
@@ -17,7 +17,7 @@ from fauna.sql.bind.queries.stages import Stage
 STORED_CLAUSE: Final = "GENERATED ALWAYS AS"  # of generated columns and CHECKs
 
 
-@dataclass(slots=True)
+@mutable
 class ScopeSource:
     """A row source in a scope.  name: the table name or alias as written; columns: in order, by user-visible name."""
 
@@ -58,7 +58,7 @@ def visible_columns(sources: Sequence[ScopeSource]) -> list[Place]:
     return places
 
 
-@dataclass(slots=True)
+@mutable
 class SelectState:
     """The state of a SELECT that its expressions and subqueries read and update.
 
@@ -96,7 +96,7 @@ class Allowed(NamedTuple):
     condition: Typed
 
 
-@dataclass(slots=True)
+@mutable
 class Scope:
     """A name resolution scope.
 

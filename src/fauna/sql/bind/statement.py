@@ -15,10 +15,6 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.queries.inner_locks import inner_locks
 from fauna.sql.bind.queries.key_access import check_scans
 from fauna.sql.bind.queries.query_plan import bind_query_plan
-from fauna.sql.bind.security.policy_checks import with_deferred_checks
-from fauna.sql.bind.writes.delete import bind_delete
-from fauna.sql.bind.writes.insert import InsertBinder
-from fauna.sql.bind.writes.update import bind_update
 from fauna.sql.convert.specs import rounding_fractions
 
 
@@ -31,6 +27,8 @@ def bind_statement(context: BindContext, statement: ast.Statement) -> Plan:
         with rounding_fractions("TIME_ROUND_FRACTIONAL" in context.scope.sql_mode):
             plan = _bound(context, statement)
             if context.deferred_checks:
+                from fauna.sql.bind.security.policy_checks import with_deferred_checks
+
                 plan = with_deferred_checks(context, plan)
             check_scans(context, statement)
             if context.locking.is_asked and not isinstance(plan, QueryPlan):
@@ -48,6 +46,10 @@ def _bound(context: BindContext, statement: ast.Statement) -> Plan:
                 if isinstance(name, LocalName):
                     raise error("SP_UNDECLARED_VAR", name)
         return bind_query_plan(context, query, query.into_variables if isinstance(query, ast.Select) else ())
+    from fauna.sql.bind.writes.delete import bind_delete
+    from fauna.sql.bind.writes.insert import InsertBinder
+    from fauna.sql.bind.writes.update import bind_update
+
     if isinstance(statement, ast.Insert):
         return InsertBinder(context, statement).bind()
     if isinstance(statement, ast.Update):

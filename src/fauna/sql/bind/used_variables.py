@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 
+from fauna.nodes import mutable
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sqltypes import SqlType
@@ -13,7 +14,7 @@ VariableRead = tuple[str, str | None]
 """A system variable's name and scope."""
 
 
-@dataclass(slots=True)
+@mutable
 class UserVariables:
     """The user variables of a statement.
 
@@ -44,7 +45,7 @@ class UserVariables:
         return self._setting
 
 
-@dataclass(slots=True)
+@mutable
 class SystemVariables:
     """The system variables of a statement.
 

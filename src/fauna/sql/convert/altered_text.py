@@ -6,12 +6,13 @@ import re
 from string import whitespace
 from typing import Final
 
+from fauna import deferred
 from fauna.errors import error
 from fauna.plan.context import current
 from fauna.sql.convert.modes import Reporter, StoreLabel
 from fauna.sqltypes import Stored
 
-_INTEGER: Final = re.compile(r"\s*([-+]?\d+)?", re.ASCII)
+_INTEGER: Final = deferred.pattern(r"\s*([-+]?\d+)?", re.ASCII)
 
 
 def leading_integer(value: Stored) -> Stored:

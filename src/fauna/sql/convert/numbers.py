@@ -11,10 +11,11 @@ from collections.abc import Callable
 from enum import Enum
 from typing import Any, Final
 
+from fauna import deferred
 from fauna.sqltypes import EXACT, FLOATS, INT64_MIN, Kind, SqlType, from_unsigned, scaled_of
 
-_NUMBER: Final = re.compile(r"[ \t\n\v\f\r]*([+-]?)(?:(\d+)(?:\.(\d*))?|\.(\d+))(?:[eE]([+-]?\d+))?", re.ASCII)
-_INTEGER: Final = re.compile(r"[ \t\n\v\f\r]*([+-]?\d+)", re.ASCII)
+_NUMBER: Final = deferred.pattern(r"[ \t\n\v\f\r]*([+-]?)(?:(\d+)(?:\.(\d*))?|\.(\d+))(?:[eE]([+-]?\d+))?", re.ASCII)
+_INTEGER: Final = deferred.pattern(r"[ \t\n\v\f\r]*([+-]?\d+)", re.ASCII)
 _SPACES: Final = " \t\n\v\f\r"
 DOUBLE_MAX: Final = 1.7976931348623157e308
 DIGITS_MAX: Final = 100  # past the 65 digits of a DECIMAL and the 20 of a BIGINT: out of range for all of them

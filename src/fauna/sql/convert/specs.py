@@ -24,7 +24,6 @@ from fauna.shard.work_meter import SLICE_BYTES
 from fauna.sql.convert.modes import NO_LABEL, Mode, StoreLabel
 from fauna.sql.convert.operand import Converter, operand_conversion
 from fauna.sql.convert.rounding import ROUNDED_KINDS, rounding
-from fauna.sql.convert.store import store_converter
 from fauna.sql.runtime.functions_in_c import register_scalar
 from fauna.sqltypes import TEMPORAL, Kind, SqlType, Stored
 
@@ -53,6 +52,8 @@ def _rounds(source: SqlType, target: SqlType, mode: Mode) -> bool:
 @lru_cache(maxsize=4096)
 def _conversion(source: SqlType, target: SqlType, mode: Mode, label: StoreLabel, rounds: bool) -> Converter | None:
     """Return the converter for values that are not NULL."""
+    from fauna.sql.convert.store import store_converter
+
     if source.kind is Kind.NULL:
         return None
     if rounds:

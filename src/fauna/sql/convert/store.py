@@ -9,7 +9,6 @@ from fauna.sql.convert.modes import Reporter, StoreLabel
 from fauna.sql.convert.operand import Converter
 from fauna.sql.convert.store_numbers import store_bit, store_decimal, store_float, store_integer, store_year
 from fauna.sql.convert.store_strings import store_bytes, store_enum, store_set, store_text
-from fauna.sql.convert.store_temporal import store_datetime, store_time
 from fauna.sqltypes import BYTES, CHARS, DATETIMES, FLOATS, INTEGERS, Kind, SqlType
 
 
@@ -28,8 +27,12 @@ def store_converter(source: SqlType, target: SqlType, label: StoreLabel) -> Conv
     if kind is Kind.BIT:
         return store_bit(source, target, reporter)
     if kind in DATETIMES:
+        from fauna.sql.convert.store_temporal import store_datetime
+
         return store_datetime(source, target, reporter)
     if kind is Kind.TIME:
+        from fauna.sql.convert.store_temporal import store_time
+
         return store_time(source, target, reporter)
     if kind is Kind.ENUM:
         return store_enum(source, target, reporter)

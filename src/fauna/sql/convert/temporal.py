@@ -12,6 +12,7 @@ import re
 from collections.abc import Callable
 from typing import Any, Final
 
+from fauna import deferred
 from fauna.catalog.values import TIME_MAX_US, format_double, format_scaled, format_time, member_text, set_text
 from fauna.plan.context import current
 from fauna.sql.convert.numbers import exact_of_double, exact_reader, is_exact, is_float, text_of_bytes
@@ -36,10 +37,10 @@ DATE_NUMBER_MIN: Final = 10_000_101
 DATE_NUMBER_MAX: Final = 99_991_231
 TIMESTAMP_NUMBER_MIN: Final = 10_000_000_000
 TIMESTAMP_NUMBER_MAX: Final = 99_991_231_235_959
-_THREE_PARTS: Final = re.compile(r"\s*+(?:\d++[^\w\s]++\d++[^\w\s]++\d|\d{5})", re.ASCII)
-_NO_TIME: Final = re.compile(r"\s*+[-+]?(?:\.|\d++(?:\.\d*+)?[eE][-+]?\d)", re.ASCII)
-_LEADING_NUMBER: Final = re.compile(r"\s*+[-+]?(\d{10,20})", re.ASCII)
-_DATE_AND_TIME: Final = re.compile(r"\s*+\d++-\d++-\d++[ T]\d", re.ASCII)
+_THREE_PARTS: Final = deferred.pattern(r"\s*+(?:\d++[^\w\s]++\d++[^\w\s]++\d|\d{5})", re.ASCII)
+_NO_TIME: Final = deferred.pattern(r"\s*+[-+]?(?:\.|\d++(?:\.\d*+)?[eE][-+]?\d)", re.ASCII)
+_LEADING_NUMBER: Final = deferred.pattern(r"\s*+[-+]?(\d{10,20})", re.ASCII)
+_DATE_AND_TIME: Final = deferred.pattern(r"\s*+\d++-\d++-\d++[ T]\d", re.ASCII)
 UINT32_MAX: Final = (1 << 32) - 1
 
 ReadDatetime = Callable[[Any], Fields | None]

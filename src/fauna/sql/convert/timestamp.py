@@ -17,8 +17,8 @@ from functools import cache, lru_cache
 from itertools import pairwise
 from pathlib import Path
 from typing import Final
-from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
+from fauna import deferred
 from fauna.errors import error
 from fauna.plan.context import current
 from fauna.sql.convert.modes import StoreLabel
@@ -31,11 +31,11 @@ STORED_MAX: Final = "2106-02-07 06:28:15"
 OFFSET_HOURS_MAX: Final = 14
 OWN_SYSTEM_ZONE: Final = "SYSTEM OF THE QUERY NODE"
 """The name of the system's zone where the data nodes have another. MariaDB rejects it, like any named zone."""
-_OFFSET: Final = re.compile(r"([+-])(\d{1,2}):(\d{1,2})", re.ASCII)
+_OFFSET: Final = deferred.pattern(r"([+-])(\d{1,2}):(\d{1,2})", re.ASCII)
 _UTC_FILES: Final = frozenset(
     {"UTC", "Etc/UTC", "UCT", "Etc/UCT", "Universal", "Etc/Universal", "Zulu", "Etc/Zulu", "GMT", "Etc/GMT"}
 )
-_RULE_WITHOUT_DATES: Final = re.compile(r"(?:[A-Za-z]+|<[^>]+>)[-+]?[\d:]+(?:[A-Za-z]+|<[^>]+>)[-+]?[\d:]*")
+_RULE_WITHOUT_DATES: Final = deferred.pattern(r"(?:[A-Za-z]+|<[^>]+>)[-+]?[\d:]+(?:[A-Za-z]+|<[^>]+>)[-+]?[\d:]*")
 _DEFAULT_DATES: Final = ",M3.2.0,M11.1.0"  # C assumes the daylight saving time of the United States
 _ZERO_DIGITS: Final = str.maketrans("123456789", "000000000")
 _LAST_SECOND: Final = datetime.timedelta(seconds=3599)
@@ -57,6 +57,8 @@ def zone(name: str) -> datetime.tzinfo:
         if int(offset[3]) > 59 or size > OFFSET_HOURS_MAX * _HOUR or (offset[1] == "-" and size >= OFFSET_HOURS_MAX * _HOUR):
             raise error("UNKNOWN_TIME_ZONE", name)
         return datetime.timezone(size if offset[1] == "+" else -size)
+    from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
     try:
         return ZoneInfo(name)
     except ZoneInfoNotFoundError, ValueError, OSError:
@@ -67,6 +69,8 @@ def zone(name: str) -> datetime.tzinfo:
 
 def canonical_zone_name(name: str) -> str:
     """Return a zone's name as MariaDB shows it: '+05:30' for '+5:30', 'Europe/Berlin' in any letter case.  Raises 1298."""
+    from zoneinfo import ZoneInfo
+
     found, offset = zone(name), _OFFSET.fullmatch(name)
     if offset is None:
         return found.key if isinstance(found, ZoneInfo) and (found.key or "").lower() == name.lower() else name
@@ -83,6 +87,8 @@ def _system_zone() -> datetime.tzinfo:
 
 def zone_of_tz(value: str) -> datetime.tzinfo | None:
     """Return the zone for a value of TZ, which is a name, a path or a POSIX rule; None if it is none of these."""
+    from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
     if value in _UTC_FILES:
         return datetime.UTC
     with suppress(ZoneInfoNotFoundError, OSError, ValueError):
@@ -107,6 +113,8 @@ def _of_rule(rule: str) -> io.BytesIO:
 @cache
 def zone_names() -> dict[str, str]:
     """Return the names of the time zone database, by their lower-case forms."""
+    from zoneinfo import available_timezones
+
     return {name.lower(): name for name in available_timezones()}
 
 
@@ -236,6 +244,8 @@ def lasting_name(tz_name: str) -> str:
     if tz_name.upper() not in ("SYSTEM", OWN_SYSTEM_ZONE):
         return tz_name
     system = zone(tz_name)
+    from zoneinfo import ZoneInfo
+
     if isinstance(system, ZoneInfo) and system.key:
         return system.key
     path = Path(os.environ.get("TZ", "").lstrip(":") or "/etc/localtime")

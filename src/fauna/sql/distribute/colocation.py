@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from fauna.catalog.placement import placement_of
@@ -26,6 +26,7 @@ from fauna.ir.expressions import (
     has_window,
 )
 from fauna.ir.operations import EQUAL, Comparison, InSubquery
+from fauna.nodes import immutable
 from fauna.sql.bind.bound_trees import everything, expressions_of, nodes_of
 from fauna.sql.bind.writes.target_rows import rowid_of
 from fauna.sql.distribute.conditions import varies
@@ -38,7 +39,7 @@ _MOVED: Final = -1  # matches no version of a slot map
 Key = tuple[ColumnRef, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Local:
     """A row source whose rows each shard can produce alone.
 

@@ -25,13 +25,14 @@ from fauna.ir.expressions import (
     conjuncts,
 )
 from fauna.sql.bind.bound_trees import everything, expressions_of, nodes_of
-from fauna.sql.distribute.shard_pruning import terms_of
 
 ROWID: Final = "_rowid_"
 
 
 def mentions_of(query: BoundQuery, outer: Sequence[Typed] = ()) -> Iterator[tuple[TableSource, list[Typed]]]:
     """Yield every table reference with the equalities that hold for it.  outer: those of the query around a correlated one."""
+    from fauna.sql.distribute.shard_pruning import terms_of
+
     for cte in query.ctes:
         yield from mentions_of(cte.query)
     if isinstance(query, BoundSetOperation):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from fauna.catalog.cascaded_values import fit_of
 from fauna.catalog.foreign_keys import in_checking_order, is_enforced_by_query_node, is_self_reference
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Index, Table
@@ -82,6 +81,8 @@ def children_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[Chi
 
 
 def _child_action(compiler: Compiler, catalog: Catalog, parent: Table, child: Table, key: ForeignKey) -> ChildAction:
+    from fauna.catalog.cascaded_values import fit_of
+
     columns = tuple([child.by_name[name.lower()] for name in key.columns])
     placement = placement_of(child)
     sources = tuple([(parent, parent.by_name[name.lower()]) for name in key.ref_columns])

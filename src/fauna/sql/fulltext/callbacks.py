@@ -9,21 +9,19 @@ ft_relevance(rules, mode, text, column, …)     the relevance of a row that is 
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from operator import length_hint
 from typing import Any, Final
 
 import apsw
 
+from fauna import deferred
 from fauna.shard.supervisor import supervised
 from fauna.shard.work_meter import SLICE_BYTES, work_meter_of
-from fauna.sql.fulltext.matching import NOTHING, search
-from fauna.sql.fulltext.relevance import by_mentions, rank, relevance_of, weighed
 from fauna.sql.fulltext.words import Rules, cut, indexer, is_found, runs, spelled
 
 _COST: Final = 8  # the work for each character, relative to that of a usual function
-_PHRASE: Final = re.compile(r'"[^"\n]*"')
+_PHRASE: Final = deferred.pattern(r'"[^"\n]*"')
 
 
 def register_fulltext(connection: apsw.Connection) -> None:
@@ -53,10 +51,14 @@ def _words(rules: Any, *columns: Any) -> str:
 
 
 def _search(rules: Any, mode: Any, text: Any) -> str:
+    from fauna.sql.fulltext.matching import NOTHING, search
+
     return NOTHING if text is None else search(_text(text), rules, mode).expression
 
 
 def _relevance(rules: Any, mode: Any, text: Any, *columns: Any) -> float:
+    from fauna.sql.fulltext.relevance import relevance_of
+
     return 0.0 if text is None else relevance_of(columns, _text(text), rules, mode)
 
 
@@ -106,6 +108,9 @@ def _text(value: Any) -> str:
 
 def _ranking(connection: apsw.Connection) -> Callable[..., Any]:
     def ranked(api: Any, name: Any, rules: Any, mode: Any, text: Any, alone: Any) -> float:
+        from fauna.sql.fulltext.matching import search
+        from fauna.sql.fulltext.relevance import by_mentions, rank, weighed
+
         weights = api.aux_data
         if weights is None:
 

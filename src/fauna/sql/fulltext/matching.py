@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from functools import lru_cache
 from typing import Final, Literal, NamedTuple, cast
 
+from fauna.nodes import immutable
 from fauna.sql.fulltext.syntax import Group, Items, Mode, Node, Phrase, Prefix, Term, parse
 from fauna.sql.fulltext.words import Rules, border, is_found
 
@@ -38,7 +38,7 @@ class Weight(NamedTuple):
     alone: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Search:
     """A compiled full-text search.
 

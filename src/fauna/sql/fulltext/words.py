@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import json
 import re
-import unicodedata
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cache, lru_cache
 from itertools import chain
 from typing import Final
 
+from fauna import deferred
 from fauna.long_strings import PIECE
+from fauna.nodes import immutable
 from fauna.sql.runtime.collation import character_weights
 
 MARK: Final = "-"
@@ -25,12 +26,12 @@ _PRIVATE: Final = 0xF0000
 _PLAIN: Final = "0123456789_abcdefghijklmnopqrstuvwxyz"
 _WORD: Final = "[{0}]{{2,}}|[{0}](?!')"  # InnoDB's search leaves out the l of l'amour
 _ASCII_WORD: Final = re.compile(_WORD.format("0-9A-Za-z_"))
-_NGRAM_ENDS: Final = re.compile(r"[\x00-/:-@\[-^`{-\x7f]+")
-_SEPARATOR: Final = re.compile(r"[\x00-/:-@]")
+_NGRAM_ENDS: Final = deferred.pattern(r"[\x00-/:-@\[-^`{-\x7f]+")
+_SEPARATOR: Final = deferred.pattern(r"[\x00-/:-@]")
 Spell = Callable[[str], str]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Rules:
     """The tokenizer settings of an index, fixed when it is created.
 
@@ -104,6 +105,8 @@ def _spelling(collation: str) -> tuple[Spell, bool]:
 @cache
 def _word() -> re.Pattern[str]:
     """Build the pattern of a word: letters, digits and underscores, with their combining marks."""
+    import unicodedata
+
     points = chain(range(0x300, 0x20000), range(0xE0000, 0xE1000))  # the other planes have no marks
     marks = [point for point in points if unicodedata.category(chr(point))[0] == "M"]
     runs: list[list[int]] = []

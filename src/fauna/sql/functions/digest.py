@@ -7,12 +7,9 @@ import secrets
 import zlib
 from collections.abc import Callable, Sequence
 from functools import cache, partial
-from typing import Any, Final
-
-from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
+from typing import TYPE_CHECKING, Any, Final
 
 from fauna.catalog.mariadb_partitions import KEY_HASH
-from fauna.chain.unpacking import DecompressionError, TooLarge, unpack_zlib
 from fauna.plan.context import current
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.numeric import Random
@@ -29,6 +26,9 @@ from fauna.sql.functions.results import (
     width,
 )
 from fauna.sqltypes import Kind, SqlType
+
+if TYPE_CHECKING:
+    from cryptography.hazmat.primitives.ciphers import Cipher, modes
 
 _B: Final = (Arg.BYTES,)
 _SHA2: Final = {0: hashlib.sha256, 224: hashlib.sha224, 256: hashlib.sha256, 384: hashlib.sha384, 512: hashlib.sha512}
@@ -116,6 +116,8 @@ def _folded_key(key: bytes, size: int) -> bytes:
 
 
 def _cipher(key: bytes, mode_name: str, vector: bytes) -> Cipher[modes.CBC | modes.CTR | modes.ECB]:
+    from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
+
     _, bits, mode = mode_name.lower().split("-")
     algorithm = algorithms.AES(_folded_key(key, int(bits) // 8))
     if mode == "cbc":
@@ -225,6 +227,8 @@ def _compress(data: bytes) -> bytes:
 
 
 def _uncompress(data: bytes) -> bytes | None:
+    from fauna.chain.unpacking import DecompressionError, TooLarge, unpack_zlib
+
     if not data:
         return b""
     if len(data) <= 4:

@@ -10,6 +10,7 @@ import struct
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
+from fauna import deferred
 from fauna.catalog.values import format_double
 from fauna.errors import error
 from fauna.sql.functions.figures import (
@@ -35,7 +36,7 @@ _TYPES: Final = {
     "POINT": 1, "LINESTRING": 2, "POLYGON": 3, "MULTIPOINT": 4, "MULTILINESTRING": 5, "MULTIPOLYGON": 6, "GEOMETRYCOLLECTION": 7,
 }  # fmt: skip
 _NAMES: Final = {number: name for name, number in _TYPES.items()}
-_TOKEN: Final = re.compile(r"\s*(?:([A-Za-z]+)|([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)|(\(\)|[(),]))", re.ASCII)
+_TOKEN: Final = deferred.pattern(r"\s*(?:([A-Za-z]+)|([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)|(\(\)|[(),]))", re.ASCII)
 _GEOMETRY: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB])
 _BOUNDS: Final = ("x0", "y0", "x1", "y1")
 # ST_PointFromText and its like: in MariaDB they take any geometry.

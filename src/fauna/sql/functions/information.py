@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import itertools
 import secrets
 import time
@@ -51,6 +50,8 @@ def leave_the_event_loop() -> None:
     This is a fallback for when the planner could not tell from `Function.blocking`.  A program that runs statements in its
     own event loop is allowed to wait.
     """
+    import asyncio
+
     if current().session.may_wait():
         return
     try:

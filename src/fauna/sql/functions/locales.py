@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
-from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from typing import Final
 
 from fauna.errors import error
+from fauna.nodes import immutable
 from fauna.plan.context import current
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Locale:
     """A locale's names and number format.
 

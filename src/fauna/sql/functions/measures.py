@@ -10,9 +10,8 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Sequence
-from fractions import Fraction
 from itertools import pairwise
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from fauna.errors import error
 from fauna.sql.functions.figures import (
@@ -35,6 +34,9 @@ from fauna.sql.functions.registry import Arg, Function
 from fauna.sql.functions.registry import register_geometry_function as register
 from fauna.sql.functions.results import fixed, int_type
 from fauna.sqltypes import BYTES_MAX, Kind, SqlType
+
+if TYPE_CHECKING:
+    from fractions import Fraction
 
 EARTH_RADIUS_M: Final = 6370986.0
 GEOMETRY: Final = fixed(SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB]))
@@ -191,6 +193,8 @@ def _crossings(ring: Line, point: Point) -> int:
 
 def _side(a: Point, b: Point, point: Point) -> float | Fraction:
     """Return the orientation of a point: positive if it is left of the line from a to b, 0 if it is collinear."""
+    from fractions import Fraction
+
     left, right = (b[0] - a[0]) * (point[1] - a[1]), (b[1] - a[1]) * (point[0] - a[0])
     if abs(left - right) > _ROUNDING * (abs(left) + abs(right)) or not math.isfinite(left + right):
         return left - right

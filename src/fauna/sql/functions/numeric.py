@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import itertools
 import math
-import random
 from collections.abc import Callable
 from decimal import Decimal
 from typing import Any, Final
@@ -192,6 +191,8 @@ class Random:
 
 def _rand(*seed: int | None) -> float:
     """Compute RAND(), or RAND(expression), which is reseeded for every row."""
+    import random
+
     return Random(seed[0] or 0).next() if seed else random.random()
 
 

@@ -11,11 +11,12 @@ from __future__ import annotations
 import re
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any, Final
 
+from fauna import deferred
 from fauna.errors import error
+from fauna.nodes import immutable
 from fauna.plan.context import current
 from fauna.plan.hidden_values import IN_POLICY
 from fauna.sql.convert.modes import report
@@ -42,12 +43,14 @@ _MATCH_TYPES: Final = {"i": "(?i)", "c": "(?-i)", "m": "(?m)", "n": "(?s)"}
 _REPORTED_BEHIND: Final = frozenset({109, 122})
 _HEAP_LIMIT: Final = "(*LIMIT_HEAP=65536)"  # KiB
 _OUT_OF_HEAP: Final = -63  # PCRE2_ERROR_HEAPLIMIT
-_LEADING_OPTIONS: Final = re.compile(r"(?:\(\*(?:U[A-Z]+|NO[A-Z_]+|LIMIT_[A-Z]+=\d+|CR|LF|CRLF|ANY|ANYCRLF|NUL|BSR_[A-Z]+)\))*")
+_LEADING_OPTIONS: Final = deferred.pattern(
+    r"(?:\(\*(?:U[A-Z]+|NO[A-Z_]+|LIMIT_[A-Z]+=\d+|CR|LF|CRLF|ANY|ANYCRLF|NUL|BSR_[A-Z]+)\))*"
+)
 # The binding reads \x as JavaScript does, so PCRE2's own forms of it are rewritten in octal.
-_CASE_PROPERTY: Final = re.compile(r"\\(?:Q.*?(?:\\E|\Z)|([pP]\{\^?)L([ul])\}|.)", re.DOTALL)
-_ESCAPE: Final = re.compile(r"\\(?:Q.*?(?:\\E|\Z)|x\{([0-9A-Fa-f]{1,8})\}|x([0-9A-Fa-f])(?![0-9A-Fa-f])|.)", re.DOTALL)
+_CASE_PROPERTY: Final = deferred.pattern(r"\\(?:Q.*?(?:\\E|\Z)|([pP]\{\^?)L([ul])\}|.)", re.DOTALL)
+_ESCAPE: Final = deferred.pattern(r"\\(?:Q.*?(?:\\E|\Z)|x\{([0-9A-Fa-f]{1,8})\}|x([0-9A-Fa-f])(?![0-9A-Fa-f])|.)", re.DOTALL)
 # A pattern that asks nothing about what follows a match: it has no $, assertion, verb, atomic group or possessive quantifier.
-_FORWARD_BLIND: Final = re.compile(r"(?:(?!:[<>]:)[^\\$(*+?}]|\\[dDsSwWnrt\W]|\((?![?*])|\(\?:|[*+?}](?!\+))*+", re.ASCII)
+_FORWARD_BLIND: Final = deferred.pattern(r"(?:(?!:[<>]:)[^\\$(*+?}]|\\[dDsSwWnrt\W]|\((?![?*])|\(\?:|[*+?}](?!\+))*+", re.ASCII)
 
 
 def regex_flags(variable: str, value: object) -> str:
@@ -73,7 +76,7 @@ def _keeping_case(escape: re.Match[str]) -> str:
     return f"\\{escape[1]}{'Upper' if escape[2] == 'u' else 'Lower'}}}" if escape[1] else escape[0]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Pattern:
     """A valid pattern.
 
@@ -171,7 +174,7 @@ def regexp_like(text: Text, pattern: Text, *rest: str, regex_flags: str = "") ->
     return _match(found, "search", (text,), bool)
 
 
-_PIECE: Final = re.compile(r"\\(.?)|\$([0-9])|[^\\$]+|\$", re.DOTALL)
+_PIECE: Final = deferred.pattern(r"\\(.?)|\$([0-9])|[^\\$]+|\$", re.DOTALL)
 
 
 def _template(replacement: str, groups: int, is_mysql: bool) -> list[str | int]:

@@ -10,7 +10,6 @@ import atexit
 import contextlib
 import os
 import selectors
-import subprocess
 import sys
 import time
 from collections import deque
@@ -28,6 +27,8 @@ _LIFELINE_FD: Final = 2  # standard error, whose number `select` in the helper c
 
 class _Helper:
     def __init__(self) -> None:
+        import subprocess
+
         self.used_at = time.monotonic()
         self.parent = os.getpid()
         theirs, self._lifeline = os.pipe()

@@ -8,7 +8,6 @@ from __future__ import annotations
 import fcntl
 import marshal
 import os
-import re
 import select
 import signal
 import sys
@@ -17,12 +16,14 @@ from functools import lru_cache
 from itertools import islice
 from typing import Any, BinaryIO, Final
 
+from fauna import deferred
+
 Text = str | bytes
 Outcome = tuple[Any, int, str]
 """The result, and PCRE2's error code and message; 0 and "" when there was no error."""
 MATCH_LIMIT: Final = -47
 IDLE_S: Final = 60.0
-_SPECIAL: Final = re.compile(r"[\\$]")
+_SPECIAL: Final = deferred.pattern(r"[\\$]")
 
 
 @lru_cache(maxsize=512)

@@ -10,11 +10,12 @@ argument gives NULL without a call, unless `null_aware`.  Functions never see st
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import Enum
 from typing import Any, Final
 
 from fauna.ir.operations import Operation
+from fauna.nodes import immutable
 from fauna.sqltypes import SqlType
 
 
@@ -36,7 +37,7 @@ class Arg(Enum):
     KEYWORD = "keyword"  # ast.UnitArg: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ArgInfo:
     """The facts about an argument that a type rule may use.
 
@@ -51,7 +52,7 @@ class ArgInfo:
 TypeRule = Callable[[Sequence[ArgInfo]], SqlType]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Function:
     """name          upper case
     args             forms of the arguments, in order; the last one repeats for further arguments
@@ -114,7 +115,7 @@ class Function:
         return self.min_args <= count and (self.max_args is None or count <= self.max_args)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Aggregate:
     """An aggregate computed in Python: `factory()` gives an object with step(*args), final() and, when it may be
     used as a window function, inverse(*args) and value().  NULL handling is its own."""

@@ -7,10 +7,10 @@ to 65,535 bytes, then the TEXT families), so drivers see them.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import Final
 
 from fauna.catalog.charsets import charset_of
+from fauna.nodes import immutable
 from fauna.sql.functions.registry import ArgInfo, TypeRule
 from fauna.sqltypes import BYTES, BYTES_MAX, CHARS, DATE_TYPE, INT_WIDTHS, INTEGERS, STRINGS, Kind, SqlType, decimal_type
 
@@ -126,7 +126,7 @@ def date_rule(_args: Sequence[ArgInfo]) -> SqlType:
     return DATE_TYPE
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DateText(ArgInfo):
     """A text that a date function returns. `fraction` is its maximum number of fractional digits."""
 

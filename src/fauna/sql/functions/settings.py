@@ -3,11 +3,12 @@ constants, and an expression in a table's definition always has their defaults."
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Final
 
+from fauna.nodes import immutable
 
-@dataclass(frozen=True, slots=True)
+
+@immutable
 class FunctionSettings:
     """lc_time_names, default_regex_flags and default_week_format."""
 

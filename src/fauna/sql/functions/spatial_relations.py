@@ -19,7 +19,6 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fauna.errors import error, unsupported
-from fauna.sql.functions.crossings import SMALL_POINTS, check_crossings
 from fauna.sql.functions.figures import POINT, Figure, Point, figure_of
 from fauna.sql.functions.information import leave_the_event_loop
 from fauna.sql.functions.measures import BOOL, DOUBLE, GEOMETRY, covers, distance
@@ -76,6 +75,8 @@ def _bounded(work: Callable[..., Any], count: int) -> Callable[..., Any]:
     """Wrap an operation whose cost grows with the crossings of its first `count` arguments."""
 
     def call(*arguments: Any) -> Any:
+        from fauna.sql.functions.crossings import SMALL_POINTS, check_crossings
+
         library, shapes = _library(), arguments[:count]
         if sum(library.get_num_coordinates(shape) for shape in shapes) > SMALL_POINTS:
             leave_the_event_loop()

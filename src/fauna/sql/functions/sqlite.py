@@ -24,13 +24,15 @@ from fauna import native
 from fauna.catalog.values import format_scaled
 from fauna.shard.supervisor import supervised
 from fauna.shard.work_meter import SLICE_BYTES, SMALL_BYTES, WorkMeter, work_meter_of
+from fauna.sql.functions import load
 from fauna.sql.functions.aggregates import VARIANCES
 from fauna.sql.functions.limits import Deferred
-from fauna.sql.functions.registry import AGGREGATES, FUNCTIONS, Aggregate, Arg, Function
+from fauna.sql.functions.registry import AGGREGATES, Aggregate, Arg, Function
 from fauna.sql.functions.time_zone import steady_offset_s, zone_of
 from fauna.sql.runtime.functions_in_c import register_scalar
 from fauna.sqltypes import INT64_MAX, scaled_of
 
+FUNCTIONS: Final = load()
 Call = Callable[..., Any]
 Values = tuple[Any, ...]
 _MANY: Final = 8  # arguments, from which on a function may be going through its first one for each of the others
@@ -226,9 +228,6 @@ def _window_factory(aggregate: Aggregate, pace: WorkMeter) -> Callable[[], _Wind
 
 @cache
 def _scalars() -> tuple[tuple[str, str, Call, bool], ...]:
-    from fauna.sql.functions import load
-
-    load()
     return tuple(
         (f"f_{name.lower()}", f"f_{function.name.lower()}", _wrapped(function), function.deterministic)
         for name, function in FUNCTIONS.items()

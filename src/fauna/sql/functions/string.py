@@ -6,7 +6,6 @@ meet, `_same` makes them bytes.
 
 from __future__ import annotations
 
-import base64
 import binascii
 import re
 import sys
@@ -22,7 +21,6 @@ from fauna.plan.context import current
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.numbers import round_real
 from fauna.sql.functions.collate import compare_key, fold
-from fauna.sql.functions.intervals import integer_of
 from fauna.sql.functions.limits import bounded, fits, size_of, when_affordable
 from fauna.sql.functions.locales import ENGLISH, find_locale, locale_or_english
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, TypeRule, register
@@ -163,6 +161,8 @@ def _char_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 def _char(*values: Any) -> Text | None:
     """Compute CHAR(). The last argument may be the character set of USING."""
+    from fauna.sql.functions.intervals import integer_of
+
     *numbers, letters = values
     charset = find_charset(numbers[-1]) if len(numbers) > 1 and isinstance(numbers[-1], str) else None
     if charset is not None:
@@ -686,6 +686,8 @@ register(
 
 
 def _to_base64(text: Text) -> str | None:
+    import base64
+
     if not fits(_base64_size(size_of(text)), "to_base64"):
         return None
     encoded = base64.b64encode(as_bytes(text)).decode("ascii")
@@ -693,6 +695,8 @@ def _to_base64(text: Text) -> str | None:
 
 
 def _from_base64(text: Text) -> bytes | None:
+    import base64
+
     data = as_bytes(text)
     try:
         encoded = data.translate(None, b" \t\n\r\f\v")

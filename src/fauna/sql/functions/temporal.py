@@ -8,6 +8,7 @@ from datetime import date, datetime, timedelta
 from decimal import ROUND_HALF_UP, Decimal
 from typing import Any, Final
 
+from fauna import deferred
 from fauna.catalog.values import TIME_MAX_US, format_time
 from fauna.errors import error
 from fauna.ir.operations import SAME, Native, Operation
@@ -25,7 +26,6 @@ from fauna.sql.functions.calendar import (
     week_of,
     weekday,
 )
-from fauna.sql.functions.intervals import DATE_UNITS, SIMPLE, TIME_UNITS, add_interval, add_to_time, interval_of
 from fauna.sql.functions.locales import ENGLISH, locale_or_english
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, TypeRule, register
 from fauna.sql.functions.results import (
@@ -465,6 +465,8 @@ def _date_add_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 
 def _date_add_type(base: ArgInfo, quantity: ArgInfo, unit: str) -> SqlType:
+    from fauna.sql.functions.intervals import DATE_UNITS, TIME_UNITS
+
     kind = base.type.kind
     scale = _interval_scale(quantity, unit)
     if kind in _STAMPS:
@@ -498,6 +500,8 @@ def _add_plain(base: str, days_or_time: timedelta, scale: int, date_only: bool) 
 
 
 def _add(base: Any, quantity: Any, unit: str, sign: int, scale: int, letters: str) -> Any:
+    from fauna.sql.functions.intervals import DATE_UNITS, SIMPLE, TIME_UNITS, add_interval, add_to_time, interval_of
+
     if letters[0] in "DT" and type(quantity) is int and unit in SIMPLE and abs(quantity) < _PLAIN_MAX:
         plain = _add_plain(
             base, timedelta(microseconds=sign * quantity * SIMPLE[unit]), scale, letters[0] == "D" and unit in DATE_UNITS
@@ -631,8 +635,8 @@ def _interval_text(value: Any, letter: str) -> str | None:
     return f"{'-' * (whole < 0)}{hours}:{size // 100 % 100}:{size % 100}.{microsecond:06d}"
 
 
-_DATE_START: Final = re.compile(r"\s*[0-9][0-9:.]*-")
-_TIME_ALONE: Final = re.compile(r"\s*[0-9]+:[0-9]+:[0-9]+(?:\.[0-9]*)?\s*")
+_DATE_START: Final = deferred.pattern(r"\s*[0-9][0-9:.]*-")
+_TIME_ALONE: Final = deferred.pattern(r"\s*[0-9]+:[0-9]+:[0-9]+(?:\.[0-9]*)?\s*")
 
 
 def datetime_like(text: str) -> Fields | None:

@@ -9,10 +9,10 @@ something was left over.
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
 from typing import Final
 
 from fauna.catalog.values import TIME_MAX_US
+from fauna.nodes import mutable
 from fauna.plan.context import current
 
 YEAR_PIVOT: Final = 70
@@ -29,7 +29,7 @@ HALF_A_MICROSECOND: Final = re.compile(r"\.\d{6}[5-9]\d*\s*$", re.ASCII)
 DAYS_IN_MONTH: Final = (0, 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31)
 
 
-@dataclass(slots=True)
+@mutable
 class Fields:
     """The fields of a datetime. `digits` counts the written fractional digits; `has_time` is false for a plain date."""
 
@@ -75,7 +75,7 @@ def fields_of(text: str) -> Fields:
     )
 
 
-@dataclass(slots=True)
+@mutable
 class TimeFields:
     """A time in microseconds; out_of_range: it was clipped to ±838:59:59; cut: more digits were written than are kept."""
 

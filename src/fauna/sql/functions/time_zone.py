@@ -8,7 +8,6 @@ from collections.abc import Callable
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
 from functools import lru_cache
 from typing import Final
-from zoneinfo import ZoneInfo
 
 from fauna.sql.convert import timestamp
 from fauna.sql.convert.timestamp import OWN_SYSTEM_ZONE
@@ -46,6 +45,8 @@ def _zone_of(name: str) -> tzinfo | None:
 
 
 def _named(name: str) -> tzinfo | None:
+    from zoneinfo import ZoneInfo
+
     if not _NAME.fullmatch(name):
         return None
     try:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from fauna import deferred
 from fauna.errors import error
 from fauna.sql.functions.locales import ENGLISH, Locale, locale_or_english
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, register
@@ -23,9 +24,9 @@ _ELEMENTS: Final = {
     "AM": ("%p", 2), "PM": ("%p", 2), "A.M.": ("%p", 4), "P.M.": ("%p", 4),
     "AD": ("AD", 2), "BC": ("AD", 2), "A.D.": ("A.D.", 4), "B.C.": ("A.D.", 4),
 }  # fmt: skip
-_PIECE: Final = re.compile("|".join(map(re.escape, _ELEMENTS)) + r'|"[^"]*"?|.', re.IGNORECASE | re.DOTALL | re.ASCII)
+_PIECE: Final = deferred.pattern("|".join(map(re.escape, _ELEMENTS)) + r'|"[^"]*"?|.', re.IGNORECASE | re.DOTALL | re.ASCII)
 # An unquoted letter must belong to an element.  The exception is T, which separates date and time in ISO 8601.
-_STRAY_LETTER: Final = re.compile("[A-SU-Za-z]")
+_STRAY_LETTER: Final = deferred.pattern("[A-SU-Za-z]")
 
 
 def _element(fields: Fields, name: str, locale: Locale) -> str | None:

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any, Final
 
+from fauna import deferred
 from fauna.errors import error, unsupported
 from fauna.plan.context import current
 from fauna.sql.functions.collate import compare_key
@@ -24,19 +25,19 @@ from fauna.sql.functions.string import to_float
 
 _NAME: Final = r"[^\W\d][\w.:-]*+"
 _QUOTED: Final = r"""(?:"[^"]*+"|'[^']*+')"""
-_ATTRIBUTE: Final = re.compile(rf"({_NAME})\s*=\s*({_QUOTED})")
-_MARKUP: Final = re.compile(
+_ATTRIBUTE: Final = deferred.pattern(rf"({_NAME})\s*=\s*({_QUOTED})")
+_MARKUP: Final = deferred.pattern(
     rf"(?P<text>[^<]+)|<!\[CDATA\[(?P<data>.*?)\]\]>|<!--.*?-->|<[?!][^>]*+>|</(?P<close>{_NAME})\s*>"
     rf"|<(?P<open>{_NAME})(?P<attributes>(?:\s+{_NAME}\s*=\s*{_QUOTED})*+)\s*(?P<empty>/?)>",
     re.DOTALL,
 )
-_TOKEN: Final = re.compile(rf"\s*(//|\.\.|[!<>]=|\d+(?:\.\d+)?|{_QUOTED}|@\*|@?{_NAME}(?:\(\))?|\S)")
+_TOKEN: Final = deferred.pattern(rf"\s*(//|\.\.|[!<>]=|\d+(?:\.\d+)?|{_QUOTED}|@\*|@?{_NAME}(?:\(\))?|\S)")
 _TESTS: Final[dict[str, Callable[[Any, Any], bool]]] = {
     "=": operator.eq, "!=": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge,
 }  # fmt: skip
 _NESTING_MAX: Final = 32
 _STEPS_PER_CHARACTER: Final = 16
-_WIDENING: Final = re.compile(r"//|\.\.|[\[|]\s*/")
+_WIDENING: Final = deferred.pattern(r"//|\.\.|[\[|]\s*/")
 _PATH_MAX: Final = 65_535
 
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from fauna.nodes import immutable
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Layout:
     """The layout of a LOAD DATA file.
 

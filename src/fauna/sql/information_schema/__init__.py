@@ -17,10 +17,10 @@ estimates of the `statistics` callable; `uca1400` collations are not listed.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
 from operator import methodcaller
 from typing import Final
 
+from fauna.nodes import immutable
 from fauna.sql.information_schema import (
     constraints,
     definitions,
@@ -45,7 +45,7 @@ __all__ = ["MYSQL_TABLES", "SCHEMA", "TABLES", "InfoContext", "InfoTable", "Proc
 SCHEMA: Final = definitions.SCHEMA
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class InfoTable:
     name: str
     columns: tuple[ResultColumn, ...]

@@ -4,15 +4,15 @@
 from __future__ import annotations
 
 import json
-import re
 from pathlib import Path
 from typing import Final
 
+from fauna import deferred
 from fauna.sqltypes import BYTES_MAX, Kind, ResultColumn, SqlType, decimal_type
 
 SCHEMA: Final = "information_schema"
 COLLATION: Final = "utf8mb3_general_ci"
-_TYPE: Final = re.compile(r"(\w+)(?:\((.*)\))?( unsigned)?")
+_TYPE: Final = deferred.pattern(r"(\w+)(?:\((.*)\))?( unsigned)?")
 
 
 def type_of(text: str) -> SqlType:

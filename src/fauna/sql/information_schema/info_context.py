@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass, replace
-from typing import Final
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
 
 from fauna.access.acl import NOBODY, AclSnapshot
 from fauna.access.privileges import GrantedPrivileges, RequiredPrivilege
 from fauna.access.visibility import on_column, sees_all_routines, sees_all_tables, sees_column, sees_constraints
 from fauna.catalog.events import Event
 from fauna.catalog.schema import Catalog, Column, Procedure, Table, View
+from fauna.nodes import immutable
 from fauna.sql.information_schema.name_filters import ALL, Names, Wanted
-from fauna.sql.information_schema.open_transactions import OpenTransaction
 from fauna.sqltypes import Row, SqlType, Stored
+
+if TYPE_CHECKING:
+    from fauna.sql.information_schema.open_transactions import OpenTransaction
 
 COUNTED: Final = frozenset({"TABLE_ROWS", "AVG_ROW_LENGTH", "DATA_LENGTH", "INDEX_LENGTH", "CARDINALITY"})
 """The columns that are told from the tables' own rows."""
@@ -21,7 +24,7 @@ NUMBERED: Final = "AUTO_INCREMENT"
 """The column that is told from what the shards have given out."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TableStatistics:
     """Estimates: rows, bytes of the table and of its indexes."""
 
@@ -30,7 +33,7 @@ class TableStatistics:
     index_bytes: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Process:
     """A connection, for PROCESSLIST."""
 
@@ -46,7 +49,7 @@ class Process:
     progress: float = 0.0  # percent
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SystemVariable:
     """A row of SYSTEM_VARIABLES; scope is 'GLOBAL', 'SESSION' or 'SESSION ONLY'."""
 
@@ -79,7 +82,7 @@ def _nothing(scope: str) -> Iterable[tuple[str, str]]:
     return ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class InfoContext:
     """The session and server state from which information_schema rows are computed.
 

@@ -6,12 +6,14 @@ As in MariaDB, only the locks that are waited for and the locks that block them 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.errors import error
 from fauna.sql.information_schema.info_context import InfoContext
-from fauna.sql.information_schema.open_transactions import OpenTransaction
 from fauna.sqltypes import Row
+
+if TYPE_CHECKING:
+    from fauna.sql.information_schema.open_transactions import OpenTransaction
 
 QUERY_MAX: Final = 1024
 _LINE: Final = "-" * 12

@@ -6,11 +6,11 @@ They only save work: the caller evaluates the conditions again, except for a nam
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from functools import lru_cache
 from typing import Final, Literal
 
 from fauna.catalog.schema import Catalog, Database, Relation, Table
+from fauna.nodes import immutable
 from fauna.sql.fauna_schema import SCHEMA as FAUNA
 from fauna.sql.information_schema.definitions import COLLATION, SCHEMA
 from fauna.sql.runtime.collation import casefold_key, like
@@ -47,7 +47,7 @@ NAMED: Final[Mapping[str, frozenset[str]]] = {
 """The columns in which MariaDB looks a constant up as a name, letter for letter, where it compares all else by COLLATION."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Condition:
     """A condition on a name.
 
@@ -64,7 +64,7 @@ def every(name: str) -> bool:
     return True
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Wanted:
     """The databases and tables that a query needs.
 

@@ -10,9 +10,7 @@ from fauna.catalog.charsets import charset_of
 from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.literals import quote_name
 from fauna.catalog.partitioning import Partitioning
-from fauna.catalog.partitions import description, shown_expression
 from fauna.catalog.schema import Column, Database, Index, Relation, Sequence, Table, View
-from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.catalog.values import column_type_text
 from fauna.sql import fauna_schema
 from fauna.sql.information_schema import mysql_tables
@@ -21,7 +19,6 @@ from fauna.sql.information_schema.definitions import COLLATION, SCHEMA
 from fauna.sql.information_schema.info_context import ALL_ON_COLUMN, InfoContext, TableStatistics
 from fauna.sql.information_schema.name_filters import users_databases
 from fauna.sql.runtime.declared import GEOMETRIES
-from fauna.sql.show.create import in_time_zone, on_update_text, view_text
 from fauna.sqltypes import BLOBS, BYTES, CHARS, FLOATS, INTEGERS, TEXTS, Kind, ResultColumn, Row, SqlType, to_unsigned
 
 CATALOG: Final = "def"
@@ -185,6 +182,8 @@ def _other_row(relation: View | Sequence, context: InfoContext) -> Row:
 
 
 def columns(context: InfoContext, own: Mapping[str, tuple[ResultColumn, ...]]) -> Iterator[Row]:
+    from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
+
     if context.wanted.own:
         for name, of_table in own.items():
             if context.wanted.own_table(name):
@@ -205,6 +204,8 @@ def columns(context: InfoContext, own: Mapping[str, tuple[ResultColumn, ...]]) -
 
 
 def _column(context: InfoContext, relation: Relation, at: int, column: Column, key: str) -> Iterator[Row]:
+    from fauna.sql.show.create import in_time_zone
+
     temporary = isinstance(relation, Table) and relation.temporary
     privileges = ALL_ON_COLUMN if temporary else context.on_column(relation.schema, relation.name, column.name)
     if privileges:
@@ -288,6 +289,8 @@ def _unescaped(text: str) -> str:
 
 
 def extra(column: Column) -> str:
+    from fauna.sql.show.create import on_update_text
+
     words = []
     if column.auto_increment:
         words.append("auto_increment")
@@ -385,6 +388,8 @@ def index_type(index: Index) -> str:
 
 
 def views(context: InfoContext) -> Iterator[Row]:
+    from fauna.sql.show.create import view_text
+
     for relation in relations(context):
         if isinstance(relation, View):
             yield (
@@ -411,6 +416,8 @@ def geometry_columns(context: InfoContext) -> Iterator[Row]:
 
 
 def _partitions_of(table: Table, by: Partitioning, found: TableStatistics, rows: Mapping[tuple[int, int], int]) -> Iterator[Row]:
+    from fauna.catalog.partitions import description, shown_expression
+
     columns = " COLUMNS" if not by.expression and by.method != "KEY" else ""
     method = f"{'LINEAR ' if by.linear else ''}{by.method}{columns}"
     sub = by.subpartitioning

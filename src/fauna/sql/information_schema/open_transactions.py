@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
+from fauna.nodes import immutable
 from fauna.sqltypes import Row
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class WantedLock:
     """A lock that a transaction waits for.
 
@@ -37,7 +36,7 @@ class WantedLock:
         return self.id_of(transaction), transaction, mode, kind, table, self.index or None, self.shard, 0, 0, self.data
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OpenTransaction:
     """An open transaction.
 

@@ -12,9 +12,7 @@ from fauna.parser.ast import TableName
 from fauna.sql.information_schema.creation_context import creation_settings, database_collation
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.objects import CATALOG, column_row, databases
-from fauna.sql.routines.stored import is_aggregate
 from fauna.sql.runtime.declared import DECLARED
-from fauna.sql.show.routines import parameters_text, returns_text
 from fauna.sql.sql_modes import bits_of, in_order
 from fauna.sqltypes import Row
 
@@ -89,6 +87,9 @@ def parameters(context: InfoContext) -> Iterator[Row]:
 
 def proc(context: InfoContext) -> Iterator[Row]:
     """Yield the rows of `mysql.proc` for the routines whose bodies the session may see."""
+    from fauna.sql.routines.stored import is_aggregate
+    from fauna.sql.show.routines import parameters_text, returns_text
+
     for routine in _all(context):
         if not context.sees_body(routine):
             continue

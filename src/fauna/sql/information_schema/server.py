@@ -12,7 +12,6 @@ from fauna.sql.convert import Mode, conversion
 from fauna.sql.fulltext.words import STOP_WORDS
 from fauna.sql.functions.registry import FUNCTIONS
 from fauna.sql.information_schema.info_context import InfoContext
-from fauna.sql.information_schema.keywords import KEYWORDS
 from fauna.sqltypes import BYTES, CHARS, DEFAULT_COLLATION, Kind, Row, SqlType, Stored
 
 # Names that CREATE TABLE takes; all of them are the one engine underneath.
@@ -155,6 +154,8 @@ def plugins(context: InfoContext) -> Iterator[Row]:
 
 
 def keywords(context: InfoContext) -> Iterator[Row]:
+    from fauna.sql.information_schema.keywords import KEYWORDS
+
     for word in KEYWORDS:
         yield (word,)
 

@@ -9,7 +9,6 @@ from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.events import Event
 from fauna.catalog.schema import Table
 from fauna.catalog.triggers import in_turn
-from fauna.sql.event_times import interval_number, local
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.mysql_tables import COLUMNS
 from fauna.sql.information_schema.objects import CATALOG, databases, relations
@@ -46,6 +45,8 @@ def _known(context: InfoContext, *, all_visible: bool = False) -> Iterator[Event
 
 
 def _event(context: InfoContext, event: Event) -> Row:
+    from fauna.sql.event_times import local
+
     return (
         CATALOG, event.schema, event.name, event.definer, event.time_zone, "SQL", event.body,
         "ONE TIME" if event.execute_at else "RECURRING", local(event, event.execute_at) or None, event.interval or None,
@@ -57,6 +58,8 @@ def _event(context: InfoContext, event: Event) -> Row:
 
 def event_rows(context: InfoContext) -> Iterator[Row]:
     """List `mysql.event`, with times in UTC and ENUM values as positions."""
+    from fauna.sql.event_times import interval_number
+
     for event in _known(context, all_visible=True):  # SELECT on this table stands for the EVENT privilege
         body = event.body.encode()
         every = (interval_number(event), _UNITS.index(event.unit) + 1) if event.unit else (None, None)

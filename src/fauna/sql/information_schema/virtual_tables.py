@@ -7,6 +7,7 @@ WHERE or of a join.  A query hands over its `InfoContext` as the argument.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import cache
 from typing import Any, Final
 
 import apsw
@@ -30,8 +31,13 @@ _NARROWED: Final = {"schema": 20, "table": 100, "constraint": 50, "foreign_key":
 def register(connection: apsw.Connection) -> None:
     for name in _FUNCTIONS:
         connection.create_scalar_function(name, _true, 2, deterministic=True)
-    for name, table in (TABLES | MYSQL_TABLES).items():
-        _Table(table).register(connection, f"info_{name.lower()}")
+    for name, table in _tables().items():
+        table.register(connection, name)
+
+
+@cache
+def _tables() -> dict[str, _Table]:
+    return {f"info_{name.lower()}": _Table(table) for name, table in (TABLES | MYSQL_TABLES).items()}
 
 
 def _true(*arguments: object) -> int:

@@ -5,9 +5,10 @@ An instruction is identified by its index in `Code.instructions`, and a variable
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from fauna.errors import SqlError
+from fauna.nodes import mutable
 from fauna.parser import ast
 from fauna.parser.ast.routines import Condition, VariableType
 from fauna.parser.trees import walk
@@ -324,7 +325,7 @@ class Row:
         self.refusal = refusal
 
 
-@dataclass(slots=True)
+@mutable
 class Code:
     """A compiled body.  `names` holds the slots' declared names, and `rows` the given row variables by lower-case name."""
 

@@ -4,21 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Set
 from functools import lru_cache
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna.catalog.schema import Catalog, Procedure, Table, View
 from fauna.ir.expressions import RANDOM_FUNCTIONS
 from fauna.parser import ast, parse_body, parse_flags_of, parse_row_type
 from fauna.parser.trees import walk
-from fauna.sql.routines.allowed import Place
 from fauna.sql.routines.code import Code
-from fauna.sql.routines.compiling import compile_body
+
+if TYPE_CHECKING:
+    from fauna.sql.routines.allowed import Place
 
 _SETTING: Final = frozenset({ast.SetUserVariable, ast.AssignVariable, ast.CallProcedure})
 _EFFECTS: Final = _SETTING | {ast.Insert, ast.Update, ast.Delete, ast.NextValue, ast.SetValue}
 
 
 def code_of(routine: Procedure) -> Code:
+    from fauna.sql.routines.allowed import Place
+
     parameters = tuple([(each.name, each.text if each.is_row else "") for each in routine.parameters])
     return _compiled(routine.body, routine.sql_mode, Place(routine.kind, routine.name), parameters)
 
@@ -26,6 +29,8 @@ def code_of(routine: Procedure) -> Code:
 @lru_cache(maxsize=512)
 def _compiled(body: str, sql_mode: str, place: Place, parameters: tuple[tuple[str, str], ...]) -> Code:
     """Compile a body, with a cache. `parameters` are names, each with its type if that is a row type."""
+    from fauna.sql.routines.compiling import compile_body
+
     flags = parse_flags_of(sql_mode)
     typed = [(name, parse_row_type(text, flags) if text else None) for name, text in parameters]
     return compile_body(parse_body(body, flags), place, typed)

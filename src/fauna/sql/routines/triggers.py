@@ -14,9 +14,7 @@ from fauna.parser import ast, parse_body, parse_flags_of
 from fauna.parser.ast.triggers import RowEvent, Time
 from fauna.parser.trees import walk
 from fauna.sql.routines import code
-from fauna.sql.routines.allowed import Place
 from fauna.sql.routines.code import Code, Row
-from fauna.sql.routines.compiling import compile_body
 
 _HAS: Final = {"INSERT": ("NEW",), "UPDATE": ("OLD", "NEW"), "DELETE": ("OLD",)}
 
@@ -39,6 +37,9 @@ class Body(NamedTuple):
 
 def compiled(name: str, time: Time, event: RowEvent, body: ast.Statement, *, is_new: bool = False) -> Body:
     """Compile a trigger with a slot for each NEW and OLD column it names; raise 1362 or 1363 for a read-only or absent row."""
+    from fauna.sql.routines.allowed import Place
+    from fauna.sql.routines.compiling import compile_body
+
     rows = {row: Row(row, refusal=_refusal(row, time, event)) for row in ("NEW", "OLD")}
     found = compile_body(body, Place("TRIGGER", name), (), rows, is_new=is_new)
     for row, fields in rows.items():

@@ -25,13 +25,13 @@ big5_chinese_ci sorts as it compares, by code; MariaDB's ORDER BY goes by stroke
 
 from __future__ import annotations
 
-import re
 import zlib
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any, Final
 
+from fauna import deferred
 from fauna.catalog.charsets import CHARSETS, charset_of, find_collation
 from fauna.errors import error, unsupported
 from fauna.parser.raw_text import raw
@@ -625,7 +625,7 @@ def _padded_key(key: str, space: str) -> str:
 # ── LIKE ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-_BEYOND_BMP: Final = re.compile("[\U00010001-\U0010ffff]")
+_BEYOND_BMP: Final = deferred.pattern("[\U00010001-\U0010ffff]")
 
 
 class _Representatives(dict[int, str]):

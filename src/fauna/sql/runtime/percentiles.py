@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-from fractions import Fraction
 from typing import Any
 
 import apsw
@@ -55,6 +54,8 @@ class _Continuous(_Discrete):
     name = "percentile_cont"
 
     def pick(self, fraction: float) -> Any:
+        from fractions import Fraction
+
         position = 1 + Fraction(repr(fraction)) * (len(self.values) - 1)
         below, above = math.floor(position), math.ceil(position)
         if below == above:

@@ -28,7 +28,6 @@ from __future__ import annotations
 
 import itertools
 import math
-import re
 from collections.abc import Callable
 from decimal import Decimal
 from functools import partial
@@ -36,6 +35,7 @@ from typing import Any, Final
 
 import apsw
 
+from fauna import deferred
 from fauna.catalog.charsets import Charset, charset_of, find_charset, must_charset
 from fauna.catalog.values import text_of
 from fauna.errors import CONDITIONS, error, unsupported
@@ -298,7 +298,7 @@ def _encode(value: Any, codec: str) -> Any:
     return raw(value, codec) if isinstance(value, str) else value
 
 
-_SUPPLEMENTARY: Final = re.compile("[\U00010000-\U0010ffff]")
+_SUPPLEMENTARY: Final = deferred.pattern("[\U00010000-\U0010ffff]")
 
 
 def _recode_from(value: Any, source: str, target: str) -> Any:

@@ -16,31 +16,32 @@ json_value_as(…)                             JSON_VALUE with RETURNING, ON EMP
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from typing import Any, Final
 
 import apsw
 
+from fauna import deferred
 from fauna.catalog.values import single
 from fauna.shard.supervisor import paced
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.rounding import round_datetime, round_time
-from fauna.sql.convert.store_numbers import round_double
 from fauna.sql.convert.temporal import ZERO_DATE, with_digits
 from fauna.sql.functions.json_text import JSON_COST
 from fauna.sql.functions.json_values import json_cast, json_key, json_value_as
 from fauna.sql.runtime.declared import order_key
 from fauna.sqltypes import from_unsigned
 
-_SEPARATORS: Final = re.compile(r"(?<=\d)[-: ]")
-_LEADING_YEAR: Final = re.compile(r"\s*+\+?0*([0-9]{1,5})")
-_SHORT_YEAR: Final = re.compile(r"(?!0000$) *\+?0{0,20}[0-9]{1,2} *")  # only exactly '0000' is the year zero
+_SEPARATORS: Final = deferred.pattern(r"(?<=\d)[-: ]")
+_LEADING_YEAR: Final = deferred.pattern(r"\s*+\+?0*([0-9]{1,5})")
+_SHORT_YEAR: Final = deferred.pattern(r"(?!0000$) *\+?0{0,20}[0-9]{1,2} *")  # only exactly '0000' is the year zero
 _FIRST_OF_1900: Final = 70
 
 
 def snapped(value: Any, stored_scale: int, scale: int, is_single: int) -> Any:
     """Return what a column with `stored_scale` decimals stores for `value`, if the two are equal at `scale` decimals."""
+    from fauna.sql.convert.store_numbers import round_double
+
     if value is None:
         return None
     stored = round_double(value, stored_scale)

@@ -7,7 +7,7 @@ query that gives the positions of the rows that stay; the caller runs it and tak
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import lru_cache, partial
 from typing import Final
 from typing import Literal as OneOf
@@ -20,6 +20,7 @@ from fauna.catalog.schema import Sequence as SequenceObject
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.catalog.values import column_type_text, text_of, type_text
 from fauna.errors import error, unsupported
+from fauna.nodes import immutable
 from fauna.parser import ast
 from fauna.plan.context import Warning_
 from fauna.sql import fauna_schema
@@ -49,7 +50,7 @@ from fauna.sqltypes import CHARS, Kind, ResultColumn, Row, SqlType, Stored
 PROCESS_INFO_MAX: Final = 100
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ShowContext:
     """The state that SHOW reads.
 
@@ -68,7 +69,7 @@ class ShowContext:
     quotes: bool = True  # sql_quote_show_create
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ShowResult:
     columns: tuple[ResultColumn, ...]
     rows: list[Row] = field(default_factory=list)
@@ -180,7 +181,7 @@ def _literal(value: Stored, writer: Callable[[Stored], str | bytes]) -> ast.Expr
 # ── lists taken from information_schema ──────────────────────────────────────────────────────────────────────────
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class _List:
     """A SHOW statement defined over an information_schema table.
 

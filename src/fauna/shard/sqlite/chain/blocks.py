@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from bisect import bisect_left
 from collections.abc import Generator, Iterator
-from dataclasses import dataclass
 from itertools import chain
 from typing import Any, Final
 
@@ -13,6 +12,7 @@ import apsw
 
 from fauna.chain.encoding import Header, Malformed, block_hash, decode_header, split_payload
 from fauna.chain.packing import IN_PARTS, unpacked
+from fauna.nodes import immutable
 from fauna.shard.sqlite.connection import LARGE_BYTES
 from fauna.shard.sqlite.errors import translate
 
@@ -28,7 +28,7 @@ _PARTS: Final = "SELECT payload FROM fauna_block_parts WHERE height = ?1 AND par
 _PART: Final = "SELECT part, payload FROM fauna_block_parts WHERE height = ?1 AND part >= ?2 ORDER BY part LIMIT 1"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Block:
     """A stored block: the encoded header, and the payload with its codec byte."""
 

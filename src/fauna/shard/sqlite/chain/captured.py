@@ -7,20 +7,22 @@ from __future__ import annotations
 
 import re
 from array import array
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import apsw
 from apsw import no_change
 
 from fauna import native
 from fauna.chain.encoding import DELETE, INSERT, RESET, REWRITE, SCHEMA, UPDATE, encode_change, encode_row, encode_rows
-from fauna.shard.spool import Spool
 from fauna.shard.sqlite.chain.netting import CATALOG, UNSEEN, Image, encode_ddl, encode_row_change
 from fauna.shard.sqlite.chain.rows_to_read import RowsToRead
 from fauna.shard.sqlite.chain.sealed_tables import SealedTables
 from fauna.shard.sqlite.connection import LARGE_BYTES
 from fauna.shard.sqlite.full_text import is_index
 from fauna.shard.sqlite.settings import EngineSettings
+
+if TYPE_CHECKING:
+    from fauna.shard.spool import Spool
 
 DDL: Final = re.compile(
     r"\s*(CREATE|DROP|ALTER) (?:UNIQUE |VIRTUAL )?(TABLE|INDEX|TRIGGER|VIEW)(?: IF (?:NOT )?EXISTS)? \"?(\w+)", re.ASCII
@@ -151,6 +153,8 @@ class Captured:
 
     def _spill(self) -> None:
         """Move the changes to a file, where later ones go too."""
+        from fauna.shard.spool import Spool
+
         images, self.images = self.images, []
         spool = self.spool = Spool()
         offsets = self._offsets

@@ -20,18 +20,20 @@ from __future__ import annotations
 import contextlib
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from hashlib import sha256
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import apsw
 
 from fauna.chain.encoding import DELETE, INSERT, REWRITE, UPDATE, encode_pruned, read_bytes, split_payload, text, varint
 from fauna.chain.packing import IN_PARTS, Packer
+from fauna.nodes import mutable
 from fauna.shard.interrupt import Watch
-from fauna.shard.sqlite.chain.blocks import BlockReader
-from fauna.shard.sqlite.parts import ShardParts
 from fauna.sqltypes import Stored
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.parts import ShardParts
 
 LOCK_WAIT_S: Final = 5.0
 """The time that a batch waits for the file's lock. It then fails with error 1205 and is retried later."""
@@ -46,7 +48,7 @@ _SET_BLOCK: Final = "UPDATE fauna_blocks SET payload = ?1 WHERE height = ?2"
 _SET_PART: Final = "UPDATE fauna_block_parts SET payload = ?1 WHERE height = ?2 AND part = ?3"
 
 
-@dataclass(slots=True)
+@mutable
 class Pruned:
     """The pruning state of a table.
 
@@ -60,7 +62,7 @@ class Pruned:
     changes: int = 0
 
 
-@dataclass(slots=True)
+@mutable
 class _Batch:
     """A batch of blocks scanned up to `last`. `found` has, by table, the count of changes and their last block's height and
     time.
@@ -142,6 +144,8 @@ class Pruning:
 
     def _heights(self, limits: Mapping[str, int]) -> dict[str, int]:
         """Return the block up to which each table must be pruned, for tables with unscanned blocks."""
+        from fauna.shard.sqlite.chain.blocks import BlockReader
+
         found: dict[str, int] = {}
         at_time: dict[int, int] = {}
         with self._shard.reading() as connection:
@@ -155,6 +159,8 @@ class Pruning:
 
     def _next(self, first: int, part: int, last: int, heights: Mapping[str, int]) -> tuple[_Batch, int, int]:
         """Return the next transaction's batch, and the block and part at which the one after it starts."""
+        from fauna.shard.sqlite.chain.blocks import BlockReader
+
         wanted = {text(name): (name, self.looked(name), height) for name, height in heights.items()}
         batch = _Batch(first - 1)
         end = min(last, first + _BLOCKS_AT_ONCE - 1)

@@ -6,10 +6,10 @@ A table's metadata is read on first use and cached until DDL changes it.
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Any, Final
 
 from fauna.chain.encoding import text
+from fauna.nodes import immutable
 from fauna.shard.sqlite.columns import Execute, is_without_rowid, read_columns
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.settings import EngineSettings
@@ -17,7 +17,7 @@ from fauna.shard.sqlite.settings import EngineSettings
 ANY: Final = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RowLayout:
     """The row layout of a table. `columns` lists the stored columns, quoted and in order."""
 

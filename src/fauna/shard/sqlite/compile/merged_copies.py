@@ -5,12 +5,13 @@ Nested subqueries that each name a column twice double the statement at every le
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from typing import Final
 
+from fauna import deferred
+
 COPIES_MAX: Final = 1_000
-_COLUMN: Final = re.compile(r"\b(\w+)\.(\w+)")
+_COLUMN: Final = deferred.pattern(r"\b(\w+)\.(\w+)")
 
 
 class MergedCopies:

@@ -6,10 +6,10 @@ one used twice is bound once.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from typing import Final
 
+from fauna import deferred
 from fauna.catalog.sqlite.columns import ROWID, column_collation
 from fauna.catalog.sqlite.encrypted_columns import granted, looked_for, revealed
 from fauna.ir.ciphertext import searched
@@ -73,13 +73,10 @@ from fauna.ir.operations import (
 from fauna.nodes import replace
 from fauna.shard.sqlite.compile.conditions import logic, planned_once, with_column_collation
 from fauna.shard.sqlite.compile.distinct import counts_texts, prefilter_duplicates
-from fauna.shard.sqlite.compile.effects import has_no_effect
 from fauna.shard.sqlite.compile.exists_as_in import exists_as_in, hides_indexes
 from fauna.shard.sqlite.compile.index_rewrites import for_indexes, keeps_join_order
 from fauna.shard.sqlite.compile.initializers import has_initializer, initializers_first
 from fauna.shard.sqlite.compile.merged_copies import MergedCopies
-from fauna.shard.sqlite.compile.past_rows import past_rows
-from fauna.shard.sqlite.compile.rollup import at_level
 from fauna.shard.sqlite.compile.secrets import by_column, ciphertext, known, referring
 from fauna.shard.sqlite.compile.set_operations import COMPOUND_MAX, compared, in_turn, united, without_duplicates
 from fauna.shard.sqlite.compile.short_circuit import as_value
@@ -90,7 +87,7 @@ from fauna.sqltypes import CHARS, INTEGERS, Kind, SqlType
 
 _WHOLE: Final = INTEGERS | {Kind.YEAR, Kind.BIT}
 
-_CALL: Final = re.compile(r"\w\(")
+_CALL: Final = deferred.pattern(r"\w\(")
 # The operations that return a single operand unchanged.
 _UNCONVERTED: Final = (SAME, Arithmetic("NEG", "FITTING"), Native("COALESCE"))
 
@@ -280,6 +277,8 @@ class Emitter:
                 text = self._once(node, operation, args)
             if not node.deterministic:
                 self._volatile += is_volatile_call(node)
+                from fauna.shard.sqlite.compile.effects import has_no_effect
+
                 self.is_pure = self.is_pure and has_no_effect(node)
                 self.calls = self.calls or is_stored_call(node)
             return text
@@ -413,6 +412,8 @@ class Emitter:
         if isinstance(source, TableSource):
             if source.past is not None:
                 self.reads_past = self.reads_past or bool(source.past.versions)
+                from fauna.shard.sqlite.compile.past_rows import past_rows
+
                 return f"({past_rows(source, source.past, self.place, self.expr)}) AS {source.alias}"
             return self.table(source)
         if isinstance(source, InfoSource):
@@ -680,6 +681,8 @@ class Emitter:
 
     def _rollup(self, select: BoundSelect) -> str:
         """Write GROUP BY … WITH ROLLUP as one SELECT per level, with groups before their totals."""
+        from fauna.shard.sqlite.compile.rollup import at_level
+
         levels = []
         keys = [k.expr for k in select.group_by if k.expr is not None]
         count = len(keys)

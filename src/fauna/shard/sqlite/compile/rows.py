@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fauna.catalog.foreign_keys import search_value
 from fauna.catalog.literals import chained
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite.columns import column_collation, equal_key_part, has_null_prefix
@@ -96,6 +95,8 @@ def read_key(statement: r.ReadKey) -> str:
 
 
 def read_equal(statement: r.ReadEqual) -> str:
+    from fauna.catalog.foreign_keys import search_value
+
     table = statement.table
     tests = [
         f"{column.physical} = {search_value(source, f'?{i + 1}', (table, column))}{column_collation(column)}"

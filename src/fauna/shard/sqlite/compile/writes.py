@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from fauna.catalog.literals import chained
 from fauna.catalog.schema import Table
 from fauna.catalog.sqlite.columns import ROWID as HIDDEN_ROWID
-from fauna.catalog.sqlite.dropped_columns import filler_literals, filler_names
 from fauna.catalog.sqlite.encrypted_columns import assignments, differs, encrypted
 from fauna.errors import unsupported
 from fauna.ir import statements as s
@@ -132,6 +131,8 @@ def upsert_values(emitter: Emitter, statement: s.UpsertValues) -> str:
 
 
 def _inserted(statement: Insert) -> str:
+    from fauna.catalog.sqlite.dropped_columns import filler_literals, filler_names
+
     table = statement.table
     places = {column.physical: f"?{i + 1}" for i, column in enumerate(statement.columns)}
     values = [

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
-from fauna.shard.sqlite.history.catalog_versions import CatalogVersions
-from fauna.shard.sqlite.history.versions import Versions
-from fauna.shard.sqlite.parts import ShardParts
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.history.catalog_versions import CatalogVersions
+    from fauna.shard.sqlite.history.versions import Versions
+    from fauna.shard.sqlite.parts import ShardParts
 
 
 class ShardHistory:
@@ -30,6 +32,8 @@ class ShardHistory:
     @property
     def catalogs(self) -> CatalogVersions:
         """Return the catalog's history."""
+        from fauna.shard.sqlite.history.catalog_versions import CatalogVersions
+
         return CatalogVersions(self.versions)
 
     def is_known(self, time_us: int) -> bool:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import Final
 
 import apsw
 
 from fauna.catalog.sqlite.dropped_columns import DROP_MARKER
 from fauna.catalog.sqlite.row_versions import CURRENT
+from fauna.nodes import immutable, mutable
 from fauna.shard.sqlite.columns import read_columns, value_before
 from fauna.shard.sqlite.connection import Configure
 
@@ -20,7 +20,7 @@ _INDEX: Final = re.compile(r"\s*CREATE UNIQUE INDEX \"?(\w+)\"? ON \"?(\w+)")
 _DROP_INDEX: Final = re.compile(r"\s*DROP INDEX \"?(\w+)")
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Layout:
     """A table's columns during the period from `row_start` to `row_end` (`CURRENT` if it has not ended).
 
@@ -46,7 +46,7 @@ def _is_user_table(name: str) -> bool:
     return name[0] == "t" and name[1:].isdigit()
 
 
-@dataclass(slots=True)
+@mutable
 class Target:
     """The statements that write the versions of one layout. Their parameters are times and the row's key."""
 

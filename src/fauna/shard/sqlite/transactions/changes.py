@@ -9,7 +9,6 @@ from collections.abc import Hashable, Iterator
 from operator import itemgetter
 from typing import IO, Any, Final
 
-from fauna.encryption.sealed_files import temporary_file
 from fauna.errors import error
 from fauna.native.library import decode_row_changes, encode_row_changes, size_of_changes
 from fauna.shard.sqlite.row_writer import Encoded
@@ -58,6 +57,8 @@ class Changes:
 
     def spill(self) -> None:
         """Move the tail to the file. After error 1021 the list is unchanged."""
+        from fauna.encryption.sealed_files import temporary_file
+
         try:
             if self._file is None:
                 self._lock = threading.Lock()

@@ -23,16 +23,16 @@ import struct
 from collections.abc import Iterable, Iterator
 from functools import cached_property
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 from zlib import crc32
-
-from cryptography.exceptions import InvalidTag
-from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from fauna.directories import sync_directory
 from fauna.encryption import keyring
 from fauna.errors import StartError, error
 from fauna.shard.data_directory import COMMIT_LOG
+
+if TYPE_CHECKING:
+    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 PART: Final = 1
 BLOCK: Final = 2
@@ -92,7 +92,11 @@ class CommitLog:
         if is_new:
             sync_directory(directory)
         key = keyring.key_of(self._path)
-        self._cipher = AESGCM(key.of_commit_log) if key is not None else None
+        self._cipher: AESGCM | None = None
+        if key is not None:
+            from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+            self._cipher = AESGCM(key.of_commit_log)
         self._allocated = os.fstat(self.descriptor).st_size
         self.frames: list[Frame] = []
         self.is_refused = False
@@ -157,6 +161,8 @@ class CommitLog:
         return data if len(data) in (0, length) else data + self._read(offset + len(data), length - len(data))
 
     def read(self, frame: Frame) -> bytes:
+        from cryptography.exceptions import InvalidTag
+
         data = self._read(frame.offset, frame.length)
         try:
             return data if self._cipher is None else self._cipher.decrypt(data[:_NONCE_BYTES], data[_NONCE_BYTES:], None)

@@ -6,23 +6,23 @@ import logging
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain, groupby
 from operator import itemgetter
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.chain.encoding import Header, block_hash, split_payload, varint
 from fauna.chain.merkle import Frontier
 from fauna.chain.packing import IN_PARTS, PART_BYTES, Packer, unpacked
 from fauna.errors import StartError
 from fauna.native.library import encode_row_changes, seal_block
-from fauna.shard.reading_blocks import DoesNotFit
-from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
 from fauna.shard.sqlite.chain.netting import CATALOG
-from fauna.shard.sqlite.chain.replay import Replay
-from fauna.shard.sqlite.parts import ShardParts, TransactionParts
 from fauna.shard.sqlite.row_writer import Encoded
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.shard.sqlite.transactions.commit_log import BLOCK, HEADER_LENGTH, PART, UNSEALED, CommitLog, Frame, split_block
 from fauna.shard.sqlite.transactions.locks import Table
 from fauna.shard.stamp import Stamp
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
+    from fauna.shard.sqlite.parts import ShardParts, TransactionParts
 
 _LOG: Final = logging.getLogger(__name__)
 _COUNTERS: Final = "auto_increment"
@@ -59,6 +59,8 @@ class _Payload:
         self.few += encoded
         if size > PART_BYTES // 4:
             self._bytes += sum(map(len, encoded))
+            from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
+
             if self._bytes > PART_BYTES:
                 self.prefix = self.prefix or BlockPrefix()
                 self.prefix.add(self.few)
@@ -246,6 +248,9 @@ def recover(shard: ShardParts, log: CommitLog) -> None:
     def changes(frames: list[Frame]) -> Iterator[bytes]:
         for frame in frames:
             yield from split_payload(unpacked(log.read(frame)))
+
+    from fauna.shard.reading_blocks import DoesNotFit
+    from fauna.shard.sqlite.chain.replay import Replay
 
     applying = Replay(shard).begin()
     try:

@@ -19,7 +19,7 @@ from contextlib import suppress
 from functools import partial
 from itertools import chain, count
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.chain.packing import Packer
@@ -28,7 +28,6 @@ from fauna.errors import FaunaError, error
 from fauna.shard.commit_gate import CommitGate
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import TransactionOptions
-from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.transactions.changes import Changes
 from fauna.shard.sqlite.transactions.commit_log import CommitLog
 from fauna.shard.sqlite.transactions.commits import Commit
@@ -43,6 +42,9 @@ from fauna.shard.sqlite.writer import MOMENT_S, take, take_soon
 from fauna.shard.stamp import Stamp
 from fauna.sqltypes import Ticket
 from fauna.ticket import OneShot
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.parts import ShardParts
 
 _LOG: Final = logging.getLogger(__name__)
 _APPLY_S: Final = 0.2  # each batch writes the pages that all commits touch, such as the ends of tables, once

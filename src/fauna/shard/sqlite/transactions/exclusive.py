@@ -10,16 +10,14 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from typing import Final, NoReturn
+from typing import TYPE_CHECKING, Final, NoReturn
 
 from fauna.errors import FaunaError, error
 from fauna.shard.engine_errors import EngineError
-from fauna.shard.lock_report import LockWait
 from fauna.shard.searches import Params
 from fauna.shard.shard import Planned, TransactionOptions, Written
 from fauna.shard.sqlite.added_columns import without_needless_scan
 from fauna.shard.sqlite.errors import has_ended
-from fauna.shard.sqlite.parts import EngineParts, ShardParts
 from fauna.shard.sqlite.reader_pool import AnyRows
 from fauna.shard.sqlite.transactions.changes import Changes
 from fauna.shard.sqlite.transactions.locks import Blocked
@@ -28,6 +26,10 @@ from fauna.shard.sqlite.writer import ShardFile
 from fauna.shard.stamp import Stamp
 from fauna.sqltypes import MustWait, Ticket
 from fauna.ticket import SharedWork, done_ticket
+
+if TYPE_CHECKING:
+    from fauna.shard.lock_report import LockWait
+    from fauna.shard.sqlite.parts import EngineParts, ShardParts
 
 READERS_WAIT_S: Final = 10.0
 """How long DDL that replaces a table waits for the transactions that have read it. After that, their reads are error 1412."""

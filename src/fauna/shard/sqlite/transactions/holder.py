@@ -8,13 +8,12 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from functools import partial
 from itertools import islice
 from operator import contains, countOf, itemgetter
-from typing import Any, Final, NoReturn
+from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from fauna.errors import error
 from fauna.native.library import rivals, size_of_changes
 from fauna.shard.engine_errors import PlanOutdated
 from fauna.shard.shard import READ_COMMITTED, TransactionOptions
-from fauna.shard.sqlite.parts import EngineParts, ShardParts
 from fauna.shard.sqlite.transactions.changes import Change, Changes
 from fauna.shard.sqlite.transactions.locks import Blocked, Footprint, Picker, Range, Reference, Table, all_rows
 from fauna.shard.sqlite.transactions.snapshots import Snapshot
@@ -22,6 +21,9 @@ from fauna.shard.sqlite.transactions.stale_reads import StaleReads
 from fauna.shard.sqlite.transactions.states import OPEN, State
 from fauna.shard.sqlite.transactions.waits import Wait
 from fauna.sqltypes import MustWait, Row
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.parts import EngineParts, ShardParts
 
 LOCKS_MAX: Final = 10_000
 """The most rows of a table that a transaction locks one by one. Beyond that it locks the table."""

@@ -10,7 +10,7 @@ import logging
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
 from operator import attrgetter
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import apsw
 
@@ -20,14 +20,15 @@ from fauna.shard.engine_errors import EngineError
 from fauna.shard.searches import Params
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.shapes import read_shape
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.shard.sqlite.transactions.locks import Table
-from fauna.shard.sqlite.transactions.plain_inserts import layout_of, table_of
 from fauna.shard.sqlite.transactions.views import View
 from fauna.shard.statement_thread import outside_statement
 from fauna.sqltypes import Row
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.parts import ShardParts
 
 _LOG: Final = logging.getLogger(__name__)
 _CAPTURED_MAX: Final = 2048
@@ -239,6 +240,8 @@ class Image:
 
     def insert_plainly(self, sql: str, rows: list[Params], start: int, capture: Capture) -> list[Change]:
         """Insert rows from `start` on, up to one that needs a write of its own or fails. `capture` gets only their parents."""
+        from fauna.shard.sqlite.transactions.plain_inserts import layout_of, table_of
+
         table = self.table(table_of(sql))
         shape, connection, rowid = table.shape, self.connection, 0
         layout = layout_of(sql, shape.columns, shape.types, shape.rowid)

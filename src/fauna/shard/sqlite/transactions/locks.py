@@ -12,15 +12,17 @@ from collections import deque
 from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from functools import partial
 from operator import contains
-from typing import Any, Final, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from fauna.chain.encoding import text
 from fauna.native.library import changes_with
 from fauna.shard.searches import Params, Search, SideQuery
-from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.shapes import UNKNOWN_KEY, KeyOf, Shape, comparable, values_at
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.sqltypes import Row
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.parts import ShardParts
 
 _SCANNED_MAX: Final = 32  # changes; more are hashed by the searched columns
 _RANGES_MAX: Final = 256  # with the same key, or without one; more are replaced by one without further tests

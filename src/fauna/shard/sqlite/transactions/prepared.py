@@ -9,7 +9,6 @@ Its commit deletes the record in the same entry of the log. At startup the chang
 from __future__ import annotations
 
 import json
-from base64 import b64decode, b64encode
 from collections.abc import Iterator
 from typing import Any, Final
 
@@ -78,6 +77,8 @@ def _write(engine: Any, sql: str, rows: Any) -> None:
 
 def prepare(transaction: Transaction, gtrid: str) -> Prepared:
     """Make a transaction survive its client and the server, or roll it back."""
+    from base64 import b64encode
+
     shards = tuple(transaction.written)
     transaction.leave()
     parts = 0
@@ -124,6 +125,8 @@ def find(engine: Engine) -> dict[str, Prepared]:
 
 
 def _reopened(engine: Engine, gtrid: str, record: dict[str, Any]) -> Prepared:
+    from base64 import b64decode
+
     transaction = engine.begin(_OWN._replace(user=record["user"]))
     with engine.latch:
         for shard in engine.shards:

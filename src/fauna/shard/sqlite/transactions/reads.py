@@ -12,7 +12,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Collection, Iterator
 from contextlib import nullcontext
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import apsw
 
@@ -25,8 +25,6 @@ from fauna.shard.searches import Params
 from fauna.shard.shard import Planned
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.fastpath_stream import PacketStream, packet_stream
-from fauna.shard.sqlite.parts import ShardParts, TransactionParts
 from fauna.shard.sqlite.reader_pool import AnyRows, StreamRows, run_inline, run_streamed
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.shard.sqlite.transactions.image import Image
@@ -36,6 +34,10 @@ from fauna.shard.sqlite.transactions.views import View, Views
 from fauna.shard.sqlite.writer import take, take_soon
 from fauna.shard.statement_thread import this_thread
 from fauna.sqltypes import MustMove, Row
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.fastpath_stream import PacketStream
+    from fauna.shard.sqlite.parts import ShardParts, TransactionParts
 
 LATEST: Final = sys.maxsize
 _TESTED_MAX: Final = 48  # commits and rows that a query is tested against; with more, a view is cheaper
@@ -174,6 +176,8 @@ class Reads:
         self, statement: Planned, params: Params, form: PacketForm, reader: TransactionParts | None, snapshot: Snapshot | None,
         watch: Watch | None,
     ) -> PacketStream | None:  # fmt: skip
+        from fauna.shard.sqlite.fastpath_stream import packet_stream
+
         if self._shard.file.is_far_behind:  # `query` answers a short one from the image
             return None
         handle, release, _ = self._source(statement.tables, reader, snapshot, watch, False)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Hashable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import apsw
 
@@ -16,13 +16,15 @@ from fauna.errors import FaunaError, SqlError
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.searches import PROBED_KEYS_MAX, Order, Params, Search
 from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.parts import ShardParts, TransactionParts
 from fauna.shard.sqlite.transactions.image import Image
 from fauna.shard.sqlite.transactions.locks import Blocked, Range, Table, all_rows
 from fauna.shard.sqlite.transactions.reads import Reads
 from fauna.shard.sqlite.transactions.states import OPEN
 from fauna.shard.statement_thread import outside_statement
 from fauna.sqltypes import MustMove, Row
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.parts import ShardParts, TransactionParts
 
 BATCH_ROWS: Final = 512
 """The rows that a long statement writes or locks before it lets others have the latch."""

@@ -10,12 +10,14 @@ from array import array
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Collection, Iterator
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.slot_map import SlotMap
-from fauna.shard.sqlite.parts import EngineParts
 from fauna.shard.sqlite.transactions.changes import Change, Changes
 from fauna.shard.sqlite.transactions.locks import Table
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.parts import EngineParts
 
 _ROWS_MAX: Final = 100_000
 _BYTES_MAX: Final = 64 << 20

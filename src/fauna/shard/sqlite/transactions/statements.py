@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from functools import partial
+from typing import TYPE_CHECKING
 
 import apsw
 
@@ -11,13 +12,15 @@ from fauna.result.packets import PacketForm, Packets
 from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.searches import Params
 from fauna.shard.shard import SERIALIZABLE, MatchCheck, Planned
-from fauna.shard.sqlite.fastpath_stream import PacketStream
 from fauna.shard.sqlite.reader_pool import AnyRows
 from fauna.shard.sqlite.transactions.locking_reads import LockingReads
 from fauna.shard.sqlite.transactions.reads import briefly
 from fauna.shard.sqlite.transactions.searching import BATCH_ROWS, FAILURES
 from fauna.shard.sqlite.transactions.snapshots import Snapshot
 from fauna.shard.sqlite.transactions.writes import Writes
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.fastpath_stream import PacketStream
 
 
 class Statements(LockingReads, Writes):

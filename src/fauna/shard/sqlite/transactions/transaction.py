@@ -11,11 +11,10 @@ import sys
 import time
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from fauna.catalog.slot_map import SlotMap
 from fauna.errors import SqlError, error
-from fauna.shard.lock_report import LockWait
 from fauna.shard.shard import SERIALIZABLE, Planned
 from fauna.shard.sqlite.errors import has_ended
 from fauna.shard.sqlite.transactions.changes import BYTES_IN_MEMORY, ROWS_IN_MEMORY
@@ -27,6 +26,9 @@ from fauna.shard.sqlite.transactions.statements import Statements
 from fauna.shard.sqlite.transactions.states import OPEN, State
 from fauna.sqltypes import MustMove, MustWait, Ticket
 from fauna.ticket import done_ticket
+
+if TYPE_CHECKING:
+    from fauna.shard.lock_report import LockWait
 
 _INLINE_BYTES_MAX: Final = 1 << 20
 _BEFORE_ALL: Final = -1  # a savepoint before the first read or lock; as in InnoDB, a rollback to it frees all locks

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import apsw
 
@@ -17,9 +17,11 @@ from fauna.native.library import rebase_view
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
-from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.row_writer import RowWriter
 from fauna.shard.sqlite.transactions.locks import Table
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.parts import ShardParts
 
 _IDLE_MAX: Final = 8
 

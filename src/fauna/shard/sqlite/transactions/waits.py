@@ -16,12 +16,13 @@ from fauna.clock import SystemClock
 from fauna.errors import error
 from fauna.shard.deadlines import Deadlines
 from fauna.shard.interrupt import Watch
-from fauna.shard.lock_report import LockWait
 from fauna.shard.sqlite.transactions.locks import Blocked
 from fauna.ticket import OneShot
 
 if TYPE_CHECKING:
     import threading
+
+    from fauna.shard.lock_report import LockWait
 
 
 class Waiter(Protocol):
@@ -57,6 +58,8 @@ class Wait(OneShot):
         self._waits.end(self, "QUERY_INTERRUPTED")
 
     def report(self) -> LockWait:
+        from fauna.shard.lock_report import LockWait
+
         table, holders, key, shared, _ = self.blocked
         key = None if table is None else (table.name,) if key is None else (table.name, key)
         return LockWait(key, shared, self.since_s, frozenset(holders), 0 if table is None else table.shard.number)

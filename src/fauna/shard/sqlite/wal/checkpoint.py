@@ -16,14 +16,16 @@ from __future__ import annotations
 import logging
 import threading
 import time
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import apsw
 
 from fauna import native
 from fauna.shard.sqlite.connection import Handle
-from fauna.shard.sqlite.parts import ShardParts
 from fauna.shard.sqlite.wal.preallocate import WalPreallocator
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.parts import ShardParts
 
 _LOG: Final = logging.getLogger(__name__)
 # How long readers are waited for, with the file held still, when the log has grown large.

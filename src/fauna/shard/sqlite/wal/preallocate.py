@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 import os
-import shutil
 from pathlib import Path
 from typing import Final
 
@@ -55,7 +54,8 @@ class WalPreallocator:
         missing = (pages + more) * _PAGE_BYTES - size
         if missing <= 0:
             return  # the log has restarted, and the file is still long enough
-        if shutil.disk_usage(self._descriptor).free >= _FREE_BYTES_MIN:
+        disk = os.fstatvfs(self._descriptor)
+        if disk.f_bavail * disk.f_frsize >= _FREE_BYTES_MIN:
             self._append(size, missing)
 
     def _append(self, size: int, missing: int) -> bool:

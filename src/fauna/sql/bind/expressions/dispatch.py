@@ -15,9 +15,6 @@ from fauna.parser.trees import walk
 from fauna.sql import parameter_substitution
 from fauna.sql.bind.binder import Binder, BindQuery
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.expressions import functions as core
-from fauna.sql.bind.expressions.assignment import stored
-from fauna.sql.bind.expressions.expression_text import with_overflow_text
 from fauna.sql.bind.expressions.forms import in_form_of
 from fauna.sql.bind.expressions.fulltext import match
 from fauna.sql.bind.expressions.instants import in_session_zone
@@ -147,18 +144,24 @@ def _stored_default(binder: ExpressionBinder, node: ast.DefaultValue) -> Typed:
 
 
 def _cast(binder: Binder, node: ast.Cast) -> Typed:
+    from fauna.sql.bind.expressions import functions as core
+
     operand = binder.scalar(node.operand)
     must_not_have("CAST", [operand])
     return core.cast(binder.context, operand, node.to)
 
 
 def _convert_using(binder: Binder, node: ast.ConvertUsing) -> Typed:
+    from fauna.sql.bind.expressions import functions as core
+
     operand = binder.scalar(node.operand)
     must_not_have("CONVERT", [operand])
     return core.convert_using(binder.context, operand, node.charset)
 
 
 def _collate(binder: Binder, node: ast.Collate) -> Typed:
+    from fauna.sql.bind.expressions import functions as core
+
     operand = binder.scalar(node.operand)
     return operand if hidden(operand) is not None else core.collate(binder.context, operand, node.collation)
 
@@ -172,6 +175,9 @@ def _is_stored_function(context: BindContext, name: str) -> bool:
 
 
 def _call(binder: Binder, node: ast.Call) -> Typed:
+    from fauna.sql.bind.expressions import functions as core
+    from fauna.sql.bind.expressions.expression_text import with_overflow_text
+
     if node.schema is None and node.name in _OF_QUERY and not _is_stored_function(binder.context, node.name):
         return _OF_QUERY[node.name](binder, node)
     bound = check_call(node.name, core.bind_call(binder, node))
@@ -233,6 +239,8 @@ def reads_row(context: BindContext, column: Column) -> bool:
 
 def default_value(context: BindContext, table: Table, column: Column, row: Sequence[tuple[str, Typed]] = ()) -> Typed | None:
     """Return the column's DEFAULT, or None if it has none and must be given.  row: the columns that it may name."""
+    from fauna.sql.bind.expressions.assignment import stored
+
     if column.default_expr:
         query = context.parse_view(f"SELECT {column.default_expr}")
         assert isinstance(query, ast.Select)

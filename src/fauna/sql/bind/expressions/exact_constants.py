@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from fractions import Fraction
 from typing import Final
 
 from fauna.ir.expressions import Convert, IntegerOfDigits, Typed, runtime_scale
@@ -70,6 +69,8 @@ def _converted(node: Typed, column: Typed, rounding: Rounding) -> Typed | None:
 
 def _reader(source: SqlType, column: Typed) -> Callable[[Stored], tuple[int, int]] | None:
     """Return a function that gives a constant as numerator and denominator."""
+    from fractions import Fraction
+
     if source.kind in _WHOLE:
         return lambda value: (from_unsigned(value), 1)  # type: ignore[arg-type]
     if source.kind is Kind.DECIMAL:

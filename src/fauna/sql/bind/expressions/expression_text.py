@@ -10,6 +10,7 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
+from fauna import deferred
 from fauna.catalog.values import text_of
 from fauna.errors import SqlError
 from fauna.ir.expressions import ColumnRef, Op, Typed
@@ -25,7 +26,7 @@ from fauna.sqltypes import BYTES, CHARS, SqlType, Stored
 LENGTH_MAX: Final = 400  # MariaDB cuts its messages at 512 bytes
 CALL_LENGTH_MAX: Final = 64
 CHAIN_MAX: Final = 50  # operators
-_ARGUMENT: Final = re.compile("\x01(\\w+):(\\d+)\x02")
+_ARGUMENT: Final = deferred.pattern("\x01(\\w+):(\\d+)\x02")
 _MARKER: Final = "marker"
 _OUT_OF_RANGE: Final = 1690
 

@@ -81,9 +81,7 @@ from fauna.sql.bind.expressions.merge import (
 )
 from fauna.sql.bind.expressions.names import as_stored
 from fauna.sql.bind.expressions.operators import arithmetic, bitwise, comparable, compare, integer_of
-from fauna.sql.bind.expressions.random_seed import random_sequence
 from fauna.sql.bind.expressions.rounding_digits import constant_digits
-from fauna.sql.bind.expressions.stored_functions import bind_stored
 from fauna.sql.bind.expressions.unify import chosen_type, unified, unified_unrounded
 from fauna.sql.bind.expressions.varying_fraction import with_varying_fraction
 from fauna.sql.bind.expressions.volatile import evaluated_once
@@ -148,6 +146,9 @@ def is_always_built_in(call: ast.Call) -> bool:
 
 def bind_call(binder: Binder, node: ast.Call) -> Typed:
     """Bind a call of a core or library function; raise error 1305 for an unknown function."""
+    from fauna.sql.bind.expressions.random_seed import random_sequence
+    from fauna.sql.bind.expressions.stored_functions import bind_stored
+
     if _has_clauses(node):
         return _json_value(binder, node)
     if node.schema is None and node.name in NOT_IN_MARIADB:

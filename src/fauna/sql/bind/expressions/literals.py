@@ -12,7 +12,6 @@ from fauna.ir.expressions import Const, Convert, Op, RawText, Slot, Typed
 from fauna.ir.operations import SAME
 from fauna.parser import ast
 from fauna.parser.raw_text import as_text, is_text, kept, raw
-from fauna.parser.temporal_literals import has_parts_of
 from fauna.plan.context import StatementContext, current, using
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.context import ListOutOfPlace, SessionScope
@@ -102,6 +101,8 @@ def _nearest_double(node: ast.Literal) -> float:
 
 
 def _temporal_literal(binder: Binder, node: ast.Literal) -> Typed:
+    from fauna.parser.temporal_literals import has_parts_of
+
     text = str(node.value)
     digits = min(len(text.partition(".")[2]), 6) if "." in text else 0
     source = SqlType(Kind.VARCHAR, len(text), collation=binder.context.scope.collation)

@@ -8,11 +8,8 @@ from fauna.ir.expressions import Const, Op, Typed, all_of
 from fauna.ir.operations import SAME, Case
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
-from fauna.sql.bind.expressions import functions as core
-from fauna.sql.bind.expressions.arguments import must_not_be_rows
 from fauna.sql.bind.expressions.coerce import shown, to_boolean, to_bytes, unrounded
 from fauna.sql.bind.expressions.declared import in_bytes
-from fauna.sql.bind.expressions.expression_text import with_overflow_text
 from fauna.sql.bind.expressions.extracted import as_json_text, without_json_type
 from fauna.sql.bind.expressions.forms import form_of
 from fauna.sql.bind.expressions.merge import aggregate_collation
@@ -44,6 +41,9 @@ _BITWISE = frozenset({"|", "&", "^", "<<", ">>"})
 
 
 def unary(binder: Binder, node: ast.Unary) -> Typed:
+    from fauna.sql.bind.expressions import functions as core
+    from fauna.sql.bind.expressions.expression_text import with_overflow_text
+
     if node.op in ("NOT", "!"):
         return not_(binder.scalar(node.operand))
     if node.op == "-":
@@ -76,6 +76,10 @@ def binary(binder: Binder, node: ast.Binary) -> Typed:
         if isinstance(node.left, _ROWS) or isinstance(node.right, _ROWS):
             return row_comparison(binder, node)
         return compare(binder.context, op, binder.scalar(node.left), binder.scalar(node.right))
+    from fauna.sql.bind.expressions import functions as core
+    from fauna.sql.bind.expressions.arguments import must_not_be_rows
+    from fauna.sql.bind.expressions.expression_text import with_overflow_text
+
     if op in _ARITHMETIC and op != "DIV":
         must_not_be_rows(binder, "MOD" if op == "%" else op, (node.left, node.right))
     left, right = binder.scalar(node.left), binder.scalar(node.right)

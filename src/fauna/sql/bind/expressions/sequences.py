@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from fauna.catalog.schema import Sequence
-from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.errors import error
 from fauna.ir.expressions import BoundQuery, BoundSelect, Const, Op, OutputColumn, Typed
 from fauna.ir.operations import CallbackFunction
@@ -47,6 +46,8 @@ def _sequence(binder: Binder, name: ast.TableName, *privileges: str) -> int:
 
 def sequence_row(sequence: Sequence) -> BoundQuery:
     """Return the single row of a sequence that is read as a table."""
+    from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
+
     fixed = sequence.minimum, sequence.maximum, sequence.start, sequence.increment, sequence.cache, int(sequence.cycle)
     outputs = []
     for at, column in enumerate(SEQUENCE_COLUMNS):

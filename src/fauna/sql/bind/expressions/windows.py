@@ -23,10 +23,7 @@ from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
-from fauna.sql.bind.expressions import functions as core
-from fauna.sql.bind.expressions.aggregates import bind_aggregate
 from fauna.sql.bind.expressions.coerce import shown, to_real
-from fauna.sql.bind.expressions.frames import bind_frame
 from fauna.sql.bind.expressions.json_comparison import distinct_value
 from fauna.sql.bind.expressions.ordering import sorted_by, unsorted
 from fauna.sql.bind.queries.outer_references import anchored, as_outer_aggregate, in_aggregate
@@ -62,6 +59,8 @@ def _uncut(binder: Binder, node: ast.AggregateCall | ast.Call, result: Typed) ->
 
 
 def _bind_aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
+    from fauna.sql.bind.expressions.aggregates import bind_aggregate
+
     outer, binder.aggregates = binder.aggregates, None
     try:
         with in_aggregate(binder.scope):
@@ -104,6 +103,9 @@ def _sort_key(expr: Typed, descending: bool = False) -> OrderKey:
 
 
 def window(binder: Binder, node: ast.WindowCall) -> Typed:
+    from fauna.sql.bind.expressions import functions as core
+    from fauna.sql.bind.expressions.frames import bind_frame
+
     if binder.scope.clause == "WINDOW":
         raise error("WINDOW_FUNCTION_IN_WINDOW_SPEC")
     if binder.scope.clause not in ("SELECT", "ORDER"):
@@ -178,6 +180,8 @@ def _keys(binder: Binder, spec: ast.WindowSpec) -> tuple[tuple[Typed, ...], tupl
 
 
 def _window_aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
+    from fauna.sql.bind.expressions.aggregates import bind_aggregate
+
     if node.distinct and node.name not in ("MIN", "MAX"):
         raise unsupported("DISTINCT in a window function")
     if node.order_by or node.limit is not None:

@@ -6,11 +6,11 @@ import re
 from dataclasses import replace
 from typing import Final
 
+from fauna import deferred
 from fauna.catalog.expressions import names_in, rename_columns, with_bare_columns
 from fauna.ir.expressions import ColumnRef, Op, Typed, extra_scale
 from fauna.ir.operations import CallbackFunction, Collated
 from fauna.parser import ast
-from fauna.parser.deparse import deparse
 from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
@@ -31,7 +31,7 @@ _UNINDEXED_MODES: Final = frozenset({"TIME_ROUND_FRACTIONAL", "ALLOW_INVALID_DAT
 _INCREMENT: Final = SessionScope().div_precision_increment  # with which an index is computed
 _MAY_BE_TIMES: Final = frozenset({Arg.TEMPORAL, Arg.ANY})
 _OF_SETTINGS: Final = frozenset({"with_setting", "allowed_date"})
-_LITERAL: Final = re.compile(r"'(?:[^'\\]|\\.)*'|\d[\d.]*", re.DOTALL)
+_LITERAL: Final = deferred.pattern(r"'(?:[^'\\]|\\.)*'|\d[\d.]*", re.DOTALL)
 
 
 def indexed_expression(binder: Binder, node: ast.Expr, bound: Typed) -> Typed:
@@ -103,6 +103,8 @@ def _names(expr: ast.Expr) -> list[str]:
 
 
 def _text(expr: ast.Expr) -> str:
+    from fauna.parser.deparse import deparse
+
     return deparse(rename_columns(with_bare_columns(expr), {name.lower(): name.lower() for name in names_in(expr)}))
 
 

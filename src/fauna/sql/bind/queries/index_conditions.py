@@ -8,7 +8,6 @@ beside it.  The result is true for exactly the same rows; it may differ between 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from functools import partial
 from operator import is_not
 from typing import Final
@@ -49,7 +48,7 @@ from fauna.ir.operations import (
     Rescaled,
     RescaledUnsigned,
 )
-from fauna.nodes import replace
+from fauna.nodes import immutable, replace
 from fauna.parser import ast
 from fauna.plan.parameters import ConstantRefused
 from fauna.sql.bind.bound_trees import sources_read, with_parts
@@ -117,7 +116,7 @@ def _negation(context: BindContext, test: Op, *, of_outer_join: bool) -> Typed:
 # ── inverses of conversions ──────────────────────────────────────────────────────────────────────────────────────
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class _Inverse:
     """The inverse of a column conversion, from a compared value back to the column's stored values.
 

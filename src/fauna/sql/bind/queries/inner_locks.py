@@ -22,7 +22,6 @@ from fauna.plan.query import SKIP_LOCKED, InnerLock, QueryPlan
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.call_effects import calls_have_effects
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.queries.locked_rows import check_names, locked_rows, row_numbers, without_locked_rows
 from fauna.sql.bind.queries.locked_tables import has_untraceable_rows, locked_tables
 from fauna.sql.bind.queries.repeatable_search import repeatable_search, repeatable_terms
 from fauna.sql.distribute.query import distribute
@@ -38,6 +37,8 @@ def inner_locks(context: BindContext) -> tuple[InnerLock, ...]:
 
 
 def _lock(context: BindContext, select: BoundSelect, locking: ast.Locking) -> InnerLock:
+    from fauna.sql.bind.queries.locked_rows import locked_rows, row_numbers, without_locked_rows
+
     tables = [] if has_untraceable_rows(select, locking.of) else locked_tables(select, locking.of)
     skips = locking.wait == SKIP_LOCKED
     free = without_locked_rows(select, locking.of) if skips else select
@@ -59,6 +60,8 @@ def _lock(context: BindContext, select: BoundSelect, locking: ast.Locking) -> In
 
 def _locks(context: BindContext, select: BoundSelect, locking: ast.Locking) -> list[InnerLock]:
     """Plan the locks of one subquery in isolation.  A correlated one locks every row that it could find for any outer row."""
+    from fauna.sql.bind.queries.locked_rows import check_names
+
     check_names(select, locking.of)
     whole = _with_ctes(context, select)
     if not _is_correlated(whole):

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Final
 
 from fauna.catalog.schema import Column, Table, View
 from fauna.errors import error
+from fauna.nodes import immutable, mutable
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.context import BindContext
@@ -28,7 +29,7 @@ Names = dict[str, dict[str, Field]]
 """Columns by the alias of their table and their lower-case name."""
 
 
-@dataclass(slots=True)
+@mutable
 class _Join:
     """The base tables of a FROM clause with views merged, its conditions, and the column pairs of USING.
 
@@ -153,7 +154,7 @@ def _has_key(context: BindContext, join: _Join, place: int, known: set[int]) -> 
     return any(_Condition(context, names, place, leading, known).restricts(node) for node, names in join.conditions)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class _Condition:
     """A test of whether a condition gives an index range on the table at `place`, once the `known` tables are joined."""
 

@@ -5,17 +5,18 @@ They are collected while the statement is bound.  A SELECT with SKIP LOCKED read
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 
 from fauna.ir.expressions import BoundCte, BoundSelect, ColumnRef, Op, SessionValue, TableSource, Typed, ValueList
 from fauna.ir.operations import AMONG
+from fauna.nodes import mutable
 from fauna.parser import ast
 from fauna.plan.query import SKIP_LOCKED, TAKEN
 from fauna.sql.bind.queries.locked_tables import has_untraceable_rows, locked_tables, with_rows_tested
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, NULL_TYPE
 
 
-@dataclass(slots=True)
+@mutable
 class LockingParts:
     """The locking SELECTs of a statement.
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from fauna.catalog.number_table import ENGINE, numbers_of
 from fauna.errors import error
 from fauna.ir.expressions import (
     RECURSIVE,
@@ -26,6 +25,8 @@ from fauna.sqltypes import BIGINT_TYPE, INT64_MAX, UBIGINT_TYPE, UINT64_MAX, to_
 
 def number_rows(context: BindContext, schema: str, name: str) -> BoundQuery | None:
     """Return the query for the number table of that name, with its one column `seq`; None if the name is not one."""
+    from fauna.catalog.number_table import ENGINE, numbers_of
+
     numbers = numbers_of(schema, name)
     if numbers is None:
         return None

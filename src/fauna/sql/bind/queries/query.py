@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import partial
 from typing import Final
 
@@ -38,7 +38,7 @@ from fauna.ir.expressions import (
     same_value,
 )
 from fauna.ir.operations import Named
-from fauna.nodes import replace
+from fauna.nodes import immutable, mutable, replace
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.bound_trees import everything, is_correlated, sources_read
@@ -78,25 +78,19 @@ from fauna.sql.bind.queries.grouping import check_grouping, with_shared_literals
 from fauna.sql.bind.queries.index_conditions import with_index_conditions, with_zero_dates_as_null
 from fauna.sql.bind.queries.info_lookups import info_source, with_lookups
 from fauna.sql.bind.queries.joins import expand_star, merge_columns
-from fauna.sql.bind.queries.json_table import bind_json_table
 from fauna.sql.bind.queries.key_order import with_ordered_values
 from fauna.sql.bind.queries.lateral import by_position, check_reach, is_lateral, lateral_scope, lateral_source, packed_rows
 from fauna.sql.bind.queries.number_rows import number_rows
 from fauna.sql.bind.queries.outer_references import selected_column, with_anchor
-from fauna.sql.bind.queries.partitions import in_partitions
-from fauna.sql.bind.queries.recursion import bind_recursive, in_binding_order, is_recursive, own_ctes
 from fauna.sql.bind.queries.select_names import HavingNames, SelectNames
 from fauna.sql.bind.queries.select_stages import in_stages
 from fauna.sql.bind.queries.sorted_first import may_sort_first, sorted_first
 from fauna.sql.bind.queries.spatial import nearby
-from fauna.sql.bind.queries.system_time import bind_period, past_table, session_period
 from fauna.sql.bind.queries.ties import with_ties
 from fauna.sql.bind.queries.times import Period
-from fauna.sql.bind.queries.union_types import as_member, union_type
 from fauna.sql.bind.queries.variable_conditions import depends_on_plan, is_fed_back, tests_of_query
 from fauna.sql.bind.queries.view_order import inherited_order
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
-from fauna.sql.bind.secrets.conditions import view_on_authority
 from fauna.sql.bind.security.barrier import (
     after_grouping,
     allowed_or_none,
@@ -110,7 +104,6 @@ from fauna.sql.bind.security.barrier import (
 from fauna.sql.bind.security.contexts import VIEW_DEPTH_MAX, in_view, past_of_table, past_of_view
 from fauna.sql.bind.security.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.security.hashed import kept, must_not_have, origin_of
-from fauna.sql.bind.security.past_policies import visible_version
 from fauna.sql.bind.security.required_privileges import INFORMATION_SCHEMA
 from fauna.sql.bind.security.row_policies import CHANGES, LOCKING_READ, allowed, has_hidden_rows, reject_if_policies_apply
 from fauna.sql.bind.table_columns import TableColumns, table_columns
@@ -122,7 +115,7 @@ from fauna.sqltypes import BIGINT_TYPE, CHARS, INT64_MAX, Kind, SqlType, Stored
 NON_UNIQ: Final = 1052
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class VisibleCte:
     """A CTE in scope.  cte, ctes: its definition and the CTEs visible there, for FOR SYSTEM_TIME; None if it is recursive."""
 
@@ -133,7 +126,7 @@ class VisibleCte:
     body: BoundQuery | None = None
 
 
-@dataclass(slots=True)
+@mutable
 class QueryBinder:
     """The binder for the queries of one statement.  ctes: the common table expressions in scope, by lower-case name."""
 
@@ -170,6 +163,8 @@ class QueryBinder:
 
     def bind_ctes(self, with_: ast.With, parent: Scope | None) -> tuple[QueryBinder, tuple[BoundCte, ...]]:
         """Bind a WITH clause.  Return a binder that sees its common table expressions, and their definitions."""
+        from fauna.sql.bind.queries.recursion import bind_recursive, in_binding_order, is_recursive, own_ctes
+
         inner = QueryBinder(self.context, dict(self.ctes))
         bound: list[BoundCte] = []
         for cte in in_binding_order(with_):
@@ -477,6 +472,8 @@ class QueryBinder:
 
     def _bind_set_operation(self, query: ast.SetOperation, parent: Scope | None) -> BoundQuery:
         """Bind a chain of set operations, merging the types of all members at once, as MySQL does."""
+        from fauna.sql.bind.queries.union_types import as_member, union_type
+
         members, operators = _chain(query)
         bound = [self.bind(member, parent) for member in members]
         if len({len(b.outputs) for b in bound}) != 1:
@@ -571,6 +568,8 @@ class QueryBinder:
             return self._named(ref, scope, *privileges or ("SELECT",))
         if isinstance(ref, ast.DerivedTable):
             return self._derived(ref, scope)
+        from fauna.sql.bind.queries.json_table import bind_json_table
+
         if isinstance(ref, ast.JsonTable):
             binder = ExpressionBinder(self.context, lateral_scope(scope, "JSON_TABLE"), self.subquery)
             packed, outputs = bind_json_table(binder, ref)
@@ -638,8 +637,12 @@ class QueryBinder:
         times = self.context.times
         if clause is None:
             if times.period is None and times.of_session:
+                from fauna.sql.bind.queries.system_time import session_period
+
                 times.period = session_period(self.context)
             return times.period
+        from fauna.sql.bind.queries.system_time import bind_period
+
         return bind_period(self.context, clause, self.subquery)
 
     def _is_temporary(self, schema: str, name: str) -> bool:
@@ -660,22 +663,30 @@ class QueryBinder:
         past, fate, schema = None, None, table.schema
         if period is not None:
             fate = past_of_table(self.context, table, alias, period)
+            from fauna.sql.bind.queries.system_time import past_table
+
             table, past = past_table(self.context, table, period, fate)
             known = TableColumns(table)
         columns = list(known.references(alias, name))
         scope.add(ScopeSource(name, schema, alias, [each for each in columns if each[0]], set(), known.invisible, known.places))
         self.context.tables[alias] = table, name
         if partitions:
+            from fauna.sql.bind.queries.partitions import in_partitions
+
             scope.allowed.append(Allowed(alias, in_partitions(self.context, table, name, columns, partitions)))
         if fate is None:
             commands = scope.commands if table.row_security.enabled else ()
             conditions = [allowed(self.context, table, columns, command, subqueries) for command in commands]
         else:
+            from fauna.sql.bind.security.past_policies import visible_version
+
             conditions = [visible_version(self.context, fate, table, columns, subqueries)]
         scope.allowed += [Allowed(alias, condition) for condition in conditions if condition is not None]
         return TableSource(table, alias, name, past, partitions)
 
     def _view(self, view: View, ref: ast.NamedTable, scope: Scope, period: Period | None) -> Source:
+        from fauna.sql.bind.secrets.conditions import view_on_authority
+
         context = self.context
         if context.view_depth >= VIEW_DEPTH_MAX:
             raise error("VIEW_INVALID", view.schema, view.name)

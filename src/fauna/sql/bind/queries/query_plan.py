@@ -34,17 +34,14 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.instants import INSTANT, with_instants
 from fauna.sql.bind.expressions.merge import precision_of
 from fauna.sql.bind.expressions.varying_fraction import has_varying_fraction, without_zero_fraction
-from fauna.sql.bind.queries.analyze import measured
 from fauna.sql.bind.queries.fastpath_eligibility import may_run_in_c
 from fauna.sql.bind.queries.inner_locks import are_all_locked, inner_locks
 from fauna.sql.bind.queries.key_order import with_ordered_rows
-from fauna.sql.bind.queries.locked_rows import check_names, locked_rows, without_locked_rows
 from fauna.sql.bind.queries.locked_tables import has_untraceable_rows, locked_tables
 from fauna.sql.bind.queries.metadata import result_columns
 from fauna.sql.bind.queries.query import QueryBinder
 from fauna.sql.bind.queries.repeatable_search import repeatable_search
 from fauna.sql.bind.queries.short_sort import short_sort
-from fauna.sql.bind.queries.strict_values import with_strict_values
 from fauna.sql.bind.secrets.masks import check_result
 from fauna.sql.distribute.query import distribute
 from fauna.sqltypes import BIGINT_TYPE, NARROW_DIGITS, Kind, ResultColumn
@@ -82,8 +79,12 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         bound = _displayed(bound)
     columns = _columns(context, bound)
     if isinstance(context.statement, ast.QueryStatement) and context.statement.is_into:
+        from fauna.sql.bind.queries.strict_values import with_strict_values
+
         bound = with_strict_values(bound, context.statement.lenient)
     if context.measured:
+        from fauna.sql.bind.queries.analyze import measured
+
         bound = measured(bound)
     if context.scope.select_limit is not None and bound.limit is None:
         bound = replace(bound, limit=Const(BIGINT_TYPE, False, context.scope.select_limit))
@@ -91,6 +92,8 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
     match: tuple[LockedRows, ...] = ()
     match_distribution = None
     if locking is not None and isinstance(bound, BoundSelect):
+        from fauna.sql.bind.queries.locked_rows import locked_rows, without_locked_rows
+
         bound = without_locked_rows(bound, locking.of) if locking.wait == SKIP_LOCKED else bound
         is_counted = counts_found_rows(query) and locking.wait != SKIP_LOCKED  # then the rows beyond LIMIT are locked too
         search = repeatable_search(context, replace(bound, limit=None, offset=None) if is_counted else bound, locking)
@@ -203,5 +206,7 @@ def _own_locking(context: BindContext, bound: BoundQuery) -> ast.Locking | None:
     locking = context.locking.outermost
     if locking is None or not isinstance(bound, BoundSelect):
         return None
+    from fauna.sql.bind.queries.locked_rows import check_names
+
     check_names(bound, locking.of)
     return locking if locked_tables(bound, locking.of) or has_untraceable_rows(bound, locking.of) else None

@@ -7,11 +7,12 @@ column.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Final, NamedTuple
 
 from fauna.catalog.schema import Table
 from fauna.ir.expressions import BoundQuery, BoundSelect, ColumnRef, JoinSource, OutputColumn, Source, TableSource, Typed
+from fauna.nodes import mutable
 from fauna.sqltypes import BIGINT_TYPE
 
 _ROWID: Final = "_rowid_"
@@ -25,7 +26,7 @@ class Origin(NamedTuple):
     number: str
 
 
-@dataclass(slots=True)
+@mutable
 class SearchedColumns:
     """The searched columns of one statement.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Literal, Protocol
 
 from fauna.access.subjects import Subject
@@ -11,6 +11,7 @@ from fauna.catalog.lineage import Fate
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite.row_versions import Layout
 from fauna.ir.expressions import SessionValue
+from fauna.nodes import immutable, mutable
 from fauna.plan.plan import Moment
 from fauna.sql.bind.security.required_privileges import PrivilegeCollector
 
@@ -51,7 +52,7 @@ class PastReader(Protocol):
         ...
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Period:
     """The time that tables are read as of.
 
@@ -72,7 +73,7 @@ class Period:
     last: int
 
 
-@dataclass(slots=True)
+@mutable
 class Times:
     """The FOR SYSTEM_TIME state of binding.
 

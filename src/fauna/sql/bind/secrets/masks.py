@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
+from typing import TYPE_CHECKING
 
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Catalog, Column, Table
@@ -14,10 +15,10 @@ from fauna.parser import ast
 from fauna.parser.privilege_words import DECRYPT
 from fauna.parser.trees import walk
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.secrets.flow import Flow, Secret, Tracer, secret_of
-from fauna.sql.bind.secrets.orders import deciding_orders
-from fauna.sql.routines.secrets import encrypted_columns_read
 from fauna.sqltypes import CHARS
+
+if TYPE_CHECKING:
+    from fauna.sql.bind.secrets.flow import Flow, Secret
 
 
 def check_result(context: BindContext, query: BoundQuery) -> None:
@@ -44,6 +45,8 @@ def check_written(context: BindContext, values: BoundQuery, table: Table, target
     """Apply the rule to stored values.  Warn where ENCRYPTED ones become plain, and record the hashes that are copied."""
     if not (context.needed.has_secrets() or context.needed.functions or any(column.secret for column in table.columns)):
         return
+    from fauna.sql.bind.secrets.flow import secret_of
+
     for flow, target in zip(_traced(context, values), targets, strict=False):
         _require(context, flow.masks)
         for origin in sorted(flow.origins):
@@ -66,6 +69,8 @@ def without_mask(table: Table, column: Column, written: ast.Expr | None, value: 
 
 def reveal_encrypted(context: BindContext, query: BoundQuery) -> list[bool]:
     """Tell for each column of the query whether it comes from an ENCRYPTED column, and so belongs in one."""
+    from fauna.sql.bind.secrets.flow import Tracer
+
     outputs = Tracer(set(), partial(_returned, context.catalog)).outputs(query)
     return [any(not origin.is_hashed for origin in flow.origins) for flow in outputs]
 
@@ -78,6 +83,9 @@ def _is_displayed(statement: ast.Statement | None) -> bool:
 
 
 def _traced(context: BindContext, query: BoundQuery) -> list[Flow]:
+    from fauna.sql.bind.secrets.flow import Tracer
+    from fauna.sql.bind.secrets.orders import deciding_orders
+
     tracer = Tracer(deciding_orders(query, is_result=True), partial(_returned, context.catalog))
     outputs = tracer.outputs(query)
     _require(context, tracer.used)
@@ -85,6 +93,9 @@ def _traced(context: BindContext, query: BoundQuery) -> list[Flow]:
 
 
 def _returned(catalog: Catalog, schema: str, name: str) -> Iterator[Secret]:
+    from fauna.sql.bind.secrets.flow import secret_of
+    from fauna.sql.routines.secrets import encrypted_columns_read
+
     function = catalog.routine("FUNCTION", schema, name)
     for table, column in encrypted_columns_read(catalog, function) if function is not None else ():
         yield secret_of(table, column)

@@ -8,7 +8,6 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from fauna.access.history_privileges import required_for_history
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.lineage import Fate
@@ -64,6 +63,8 @@ def session_value(context: BindContext, name: str, sql_type: SqlType) -> Typed:
 
 def past_of_table(context: BindContext, then: Table, alias: str, period: Period) -> Fate:
     """Require the privileges for a table's past, which are those on what it is today.  Return what has become of it."""
+    from fauna.access.history_privileges import required_for_history
+
     assert context.times.past is not None
     fate = context.times.past.fate(then)
     now, needed = fate.granted, context.needed

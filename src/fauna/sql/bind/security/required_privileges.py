@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Final
 
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Table, View
 from fauna.ir.expressions import ColumnRef, Typed
+from fauna.nodes import mutable
 from fauna.parser.privilege_words import DECRYPT
 from fauna.plan.required_privileges import RequiredPrivileges, ViewPrivileges
 
@@ -17,7 +18,7 @@ PSEUDO_NUMBER: Final = 1 << 40
 """The number of `row_start`, beyond that of every column."""
 
 
-@dataclass(slots=True)
+@mutable
 class HashUse:
     """A statement's use of HASHED columns, filled while binding.
 
@@ -37,7 +38,7 @@ class HashUse:
         return self.written or self.compared > 0
 
 
-@dataclass(slots=True)
+@mutable
 class PrivilegeCollector:
     """The collector of the required privileges of a statement, or of a view's query in it.
 

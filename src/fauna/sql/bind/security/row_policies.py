@@ -25,14 +25,10 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.coerce import to_boolean
 from fauna.sql.bind.expressions.dispatch import ExpressionBinder
 from fauna.sql.bind.expressions.instants import in_session_zone
-from fauna.sql.bind.expressions.later_types import in_later_type
 from fauna.sql.bind.expressions.operators import any_of
-from fauna.sql.bind.queries.system_time import known_to_policies
 from fauna.sql.bind.scope import Scope, ScopeSource
-from fauna.sql.bind.secrets.conditions import policy_on_authority
 from fauna.sql.bind.security.barrier import quietly
 from fauna.sql.bind.security.contexts import in_policy
-from fauna.sql.bind.writes.generated_columns import bind_row, generated_value
 from fauna.sql.convert.specs import rounding_fractions
 from fauna.sql.runtime.declared import TEXTUAL
 from fauna.sqltypes import BOOL_TYPE
@@ -135,6 +131,8 @@ def _met(context: BindContext, table: Table, columns: Columns, policies: Iterabl
 
 
 def _bound(context: BindContext, table: Table, columns: Columns, policy: Policy, text: str, bind_in: BindIn) -> Typed:
+    from fauna.sql.bind.secrets.conditions import policy_on_authority
+
     inner = in_policy(context, table)
     scope = Scope(clause="POLICY")
     scope.add(ScopeSource(table.name, table.schema, "", [(name, _unmasked(node)) for name, node in columns]))
@@ -218,6 +216,8 @@ def as_now(
 
     now: the latest definition of their table.  A dropped table without policies has those of the table that took its name.
     computed: those of `columns` that are expressions, by their numbers."""
+    from fauna.sql.bind.writes.generated_columns import bind_row, generated_value
+
     named = context.catalog.relation(now.schema, now.name)
     home = named if not now.row_security.enabled and isinstance(named, Table) and named.row_security.enabled else now
     if not home.row_security.enabled:
@@ -251,6 +251,9 @@ def _with_lost_grantees(dropped: Table, subject: Subject) -> Table:
 
 def _column_then(context: BindContext, column: Column, found: Typed | None, columns: Columns) -> Typed:
     """Return a column's value in a historical row, in its current type and collation; NULL if the row predates the column."""
+    from fauna.sql.bind.expressions.later_types import in_later_type
+    from fauna.sql.bind.queries.system_time import known_to_policies
+
     if found is None:
         return Const(column.sql_type, True, None)
     found = known_to_policies(found, columns)

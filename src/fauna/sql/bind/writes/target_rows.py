@@ -23,7 +23,6 @@ from fauna.sql.bind.scope import Allowed, Scope
 from fauna.sql.bind.security.barrier import allowed_or_none, among_allowed
 from fauna.sql.bind.security.row_policies import allowed
 from fauna.sql.distribute.place import found_place, spread_of
-from fauna.sql.distribute.shard_pruning import route_of
 from fauna.sqltypes import BIGINT_TYPE
 
 
@@ -88,6 +87,8 @@ def route_to(context: BindContext, source: TableSource, where: Typed | None) -> 
     """Return the route to the shards that may hold the matching rows of a hash-sharded table."""
     if spread_of(context.catalog, source.table) != "HASH":
         return None
+    from fauna.sql.distribute.shard_pruning import route_of
+
     return route_of(context.catalog, source.table, source.alias, conjuncts(where) if where is not None else [])
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from fauna.catalog.number_table import number_table_error, numbers_of
 from fauna.catalog.schema import Sequence, Table, View
 from fauna.errors import SqlError, error
 from fauna.ir.expressions import JoinSource, Source, TableSource
@@ -52,6 +51,8 @@ def target_relation(context: BindContext, name: ast.TableName, verb: str, *privi
 
 def reject_virtual_table(context: BindContext, table: ast.TableName) -> None:
     """Raise error 1031 for a virtual number table or a sequence."""
+    from fauna.catalog.number_table import number_table_error, numbers_of
+
     schema, name = table.schema or context.scope.database, table.name
     if schema is None:
         return

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final, Literal, cast
 
 from fauna.access.privileges import RequiredPrivilege
@@ -34,6 +34,7 @@ from fauna.ir.expressions import (
     conjuncts,
 )
 from fauna.ir.operations import Among, Comparison
+from fauna.nodes import immutable
 from fauna.parser.privilege_words import DECRYPT
 from fauna.parser.trees import rebuilt, walk
 from fauna.plan.writing import ViewCheck
@@ -47,13 +48,12 @@ from fauna.sql.bind.security.required_privileges import PrivilegeCollector
 from fauna.sql.bind.writes.row_queries import if_present, is_row, row_query
 from fauna.sql.bind.writes.target_rows import may_change, rowid_of
 from fauna.sql.bind.writes.target_table import table_sources
-from fauna.sql.updatable_views import is_updatable, reads_own_table
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, SqlType
 
 _LEAVES: Final = (Table, Column, SqlType)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class MergedView:
     """A view in terms of base tables.
 
@@ -186,6 +186,8 @@ class ViewMerger:
 
     def merge(self, derived: DerivedSource) -> MergedView | None:
         """Merge a derived table; None unless it is an updatable view."""
+        from fauna.sql.updatable_views import is_updatable, reads_own_table
+
         context = self._context
         if derived.alias in self._merged:
             return self._merged[derived.alias]
