@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
-from dataclasses import dataclass
 from typing import Final
 
 from fauna.bounded_cache import BoundedCache
+from fauna.nodes import mutable
 from fauna.parser import ast
 from fauna.parser.normalize import Normalized, Spelling
 from fauna.plan.plan import CachedPlan, Plan
@@ -26,7 +26,7 @@ def with_variables(digest: str, values: Sequence[object]) -> str:
     return f"{digest}\0{values!r}"
 
 
-@dataclass(slots=True)
+@mutable
 class Template:
     """What preparing a query or a write has given under one scope. Some drivers prepare each statement anew, in every session.
 
@@ -60,6 +60,8 @@ class PlanCache:
         """The system variables whose values a digest's plans contain; such plans are cached under `with_variables`."""
         self.templates: BoundedCache[tuple[str, int, int], Template] = BoundedCache(plans_max)
         """By text, scope and parser flags."""
+        self.anonymous: BoundedCache[tuple[str, int], Template] = BoundedCache(plans_max)
+        """The embedded API's statements with parameters, by text and parser flags."""
         self._long: dict[tuple[str, int], int] = {}  # the lengths of long plans, oldest first
         self._scopes: dict[Hashable, int] = {}
         self._next_scope = 1
@@ -82,6 +84,7 @@ class PlanCache:
         self._past.clear()
         self.variables.clear()
         self.templates.clear()
+        self.anonymous.clear()
         self._long.clear()
 
     def find(self, digest: str, scope: int, normalized: Normalized) -> Plan | None:

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 ANONYMOUS_MAX: Final = 512
 ANONYMOUS_CHARACTERS_MAX: Final = 1_000_000
 INNER_MAX: Final = 64
+_PLANNED: Final = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
 _NEVER_PREPARED: Final = (ast.PrepareStatement, ast.ExecuteStatement, ast.ExecuteImmediate, ast.DeallocateStatement)
 
 
@@ -38,6 +39,11 @@ def _must_be_preparable(parsed: Parsed) -> None:
         raise error("UNSUPPORTED_PS")
     if parsed.markers and isinstance(parsed.statement, ast.CreateView):
         raise error("VIEW_SELECT_VARIABLE")
+
+
+def _unplanned(parsed: Parsed) -> Template:
+    decisive = deciding(parsed.statement) if parsed.markers else frozenset()
+    return Template(parsed.statement, parsed.markers, decisive, None, NO_REQUIRED_PRIVILEGES, False, BoundedCache(PLANS_MAX))
 
 
 class PreparedStatements:
@@ -95,7 +101,7 @@ class PreparedStatements:
         if template is None:
             parsed = scanned(session, parse_full, text, flags)
             _must_be_preparable(parsed)
-            if not isinstance(parsed.statement, (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)):
+            if not isinstance(parsed.statement, _PLANNED):
                 return self._other(number, text, parsed)
             template = self._template(parsed, key)
         elif template.requirements.held_by is not session.security.granted_privileges:
@@ -119,9 +125,8 @@ class PreparedStatements:
 
     def _template(self, parsed: Parsed, key: tuple[str, int, int]) -> Template:
         """Plan a statement without its parameters, and cache the outcome under `key` if it depends on nothing else."""
-        session, tree = self._session, parsed.statement
-        decisive = deciding(tree) if parsed.markers else frozenset()
-        template = Template(tree, parsed.markers, decisive, None, NO_REQUIRED_PRIVILEGES, False, BoundedCache(PLANS_MAX))
+        session, template = self._session, _unplanned(parsed)
+        tree, decisive = template.statement, template.deciding
         context = bind_context(session, SlotTypes(()), None)
         try:
             plan = planned(session, context, filled(tree, dict.fromkeys(decisive, (NULL_TYPE, None))) if decisive else tree)
@@ -148,10 +153,20 @@ class PreparedStatements:
         key = (text, (session.current_scope() if session.scope_is_old else session.scope).flags)
         statement = self._anonymous.get(key)
         if statement is None:
-            parsed = parse_full(text, key[1])
-            statement = PreparedStatement(0, text, parsed.statement, parsed.markers)
+            statement = self._new_anonymous(*key)
             self._keep_anonymous(key, statement)
         return statement
+
+    def _new_anonymous(self, text: str, flags: int) -> PreparedStatement:
+        """Return a statement that shares its plans with all sessions, since a web application connects for each request."""
+        shared = self._session.instance.plans.anonymous
+        template = shared.get((text, flags))
+        if template is None:
+            parsed = parse_full(text, flags)
+            if not isinstance(parsed.statement, _PLANNED) or len(text) > LONG_CHARACTERS:
+                return PreparedStatement(0, text, parsed.statement, parsed.markers)
+            template = shared.put((text, flags), _unplanned(parsed))
+        return PreparedStatement(0, text, template.statement, template.param_count, template)
 
     def _keep_anonymous(self, key: tuple[str, int], statement: PreparedStatement) -> None:
         kept = self._anonymous

@@ -44,3 +44,20 @@ def test_a_text_that_is_prepared_again_keeps_its_plan_until_its_table_changes(op
     assert [column.name for column in other.prepare(text).columns or ()] == ["id", "v"]
     run_on(other, "CREATE TEMPORARY TABLE t (id INT, own INT)")
     assert [[column.name for column in each.prepare(text).columns or ()] for each in (other, one)] == [["id", "own"], ["id", "v"]]
+
+
+def test_sessions_share_the_plans_of_the_embedded_api_where_their_scopes_agree(open_session: Open) -> None:
+    one, other = open_session(), open_session()
+
+    def run(session):
+        statement = session.prepared.anonymous("SELECT * FROM t WHERE id = ?")
+        return list(session.run_prepared(statement, [(BIGINT_TYPE, 1)], inline=False).rows), statement.last_plan
+
+    run_on(one, "CREATE TABLE t (id INT PRIMARY KEY)")
+    run_on(one, "INSERT INTO t VALUES (1)")
+    rows, shared = run(one)
+    assert rows == [(1,)] and run(other)[1] is shared
+    run_on(other, "CREATE TEMPORARY TABLE t AS SELECT 1 AS id, 2 AS n")
+    assert [run(each)[0] for each in (other, one, open_session())] == [[(1, 2)], [(1,)], [(1,)]]
+    run_on(one, "ALTER TABLE t ADD n INT DEFAULT 3")
+    assert run(open_session())[0] == [(1, 3)]
