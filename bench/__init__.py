@@ -25,5 +25,7 @@ Other benchmarks are separate commands that print their results:
   python -m bench.ledger_lag    the lag of a ledger at half of its server's top write rate
   python -m bench.encryption    the cost of --encrypt, and of each cipher
   python -m bench.query_nodes   a query node against the MariaDB server behind it
+  python -m bench.start_up      a new process's first statement on an embedded database
+  python -m bench.django_tests  a Django project's tests on an embedded database against SQLite
   python -m bench.engine        the cost of one call to the storage engine
 """

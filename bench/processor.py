@@ -1,8 +1,12 @@
-"""CPU time of a server, read from its CPU clock, which is exact where /proc only samples."""
+"""The CPU time of a command, and that of a server, read from its CPU clock, which is exact where /proc only samples."""
 
 from __future__ import annotations
 
+import resource
+import shlex
+import subprocess
 import time
+from collections.abc import Mapping
 from typing import Final
 
 from tests.harness import Server
@@ -31,3 +35,13 @@ def cpu_at_rest_ns(server: Server, quiet_s: float = REST_S) -> int:
         if quiet >= quiet_s or time.monotonic() > end:
             return now
         before = now
+
+
+def command_cpu_s(command: list[str], environment: Mapping[str, str] | None = None) -> float:
+    """Run a command and return the CPU time of its processes. Raise RuntimeError, with its output, if it fails."""
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    if done.returncode:
+        raise RuntimeError(f"{shlex.join(command)} failed:\n{done.stdout}{done.stderr}")
+    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
