@@ -25,8 +25,8 @@ _SLOW = {"argon2", "asyncio", "cryptography", "numpy", "pcre2", "pymysql", "ssl"
 # Statements, each the first of its process, with the most modules of FaunaDB that it may import.
 _FIRST = (
     ("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(80), price DECIMAL(9, 2), KEY (name))", 720),
-    ("INSERT INTO t (name, price) VALUES ('lamp', 49.90)", 670),
-    ("SELECT name, price FROM t WHERE id = 1", 620),
+    ("INSERT INTO t (name, price) VALUES ('lamp', 49.90)", 710),
+    ("SELECT name, price FROM t WHERE id = 1", 670),
 )
 
 

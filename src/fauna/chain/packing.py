@@ -7,6 +7,7 @@ from compression import zstd
 from typing import Final
 
 from fauna.chain.encoding import Malformed, read_varint
+from fauna.chain.unpacking import DecompressionError, TooLarge, unpack_zstd
 
 RAW: Final = b"\x00"
 ZSTD: Final = b"\x01"
@@ -70,7 +71,6 @@ def unpacked(payload: bytes) -> bytes:
 
     Only the last change can be large, so a payload that claims otherwise is refused after its first few megabytes.
     """
-    from fauna.chain.unpacking import DecompressionError, TooLarge, unpack_zstd
 
     codec, data = payload[:1], payload[1:]
     if codec == RAW:

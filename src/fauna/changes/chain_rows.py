@@ -20,15 +20,14 @@ from fauna import deferred
 from fauna.catalog.literals import sqlite_name
 from fauna.catalog.schema import Table
 from fauna.chain.encoding import Header, block_hash, decode_header
-from fauna.changes.event import DDL
 from fauna.changes.reader import ChangeSource
-from fauna.changes.transaction_events import PendingEvent, by_transaction
 from fauna.clock import parsed_us, shown
 from fauna.nodes import immutable
 from fauna.sql.fauna_schema import COLUMNS, GTRID_COLLATION, STREAMED
 from fauna.sql.runtime.row_tables import RowCursor, RowTable
 
 if TYPE_CHECKING:
+    from fauna.changes.transaction_events import PendingEvent
     from fauna.shard.reading_blocks import Blocks
 
 Source = Callable[[], ChangeSource | None]
@@ -114,6 +113,8 @@ def _blocks(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[Row]:
 
 def _grouped(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[list[Header]]:
     """Yield the headers of each transaction that has a block within the bounds."""
+    from fauna.changes.transaction_events import by_transaction
+
     streams = chains.headers(bounds, bounds.time_us[0], min(bounds.time_us[1], until_us))
     group: list[Header] = []
     for header, _ in heapq.merge(*streams, key=lambda each: (each[0].time_us, each[0].shard)):
@@ -191,6 +192,8 @@ def _height(reader: Blocks) -> int:
 
 
 def _change(position: str, event: dict[str, Any], source: dict[str, Any]) -> Row:
+    from fauna.changes.event import DDL
+
     after = event["after"]
     if event["op"] == DDL:
         after = {"ddl": event["ddl"], "tableChanges": event["tableChanges"]}

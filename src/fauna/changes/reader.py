@@ -20,9 +20,15 @@ from weakref import WeakSet
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.table_arguments import name_parts
 from fauna.chain.encoding import RESHARDING, Header, Malformed, decode_header
-from fauna.changes import transaction_events
+from fauna.changes import table_definitions, transaction_events
+from fauna.changes.added_columns import with_rows
+from fauna.changes.copied_in_moves import net_events
 from fauna.changes.event import ChangeEvent
+from fauna.changes.position import BlockName, Position
+from fauna.changes.recopied_rows import without_recopied
+from fauna.changes.table_definitions import StoredColumns, TableDefinitions
 from fauna.changes.transaction_events import GONE, Part, PendingEvent, TransactionEvents
 from fauna.clock import HybridClock, shown
 from fauna.errors import error
@@ -32,8 +38,6 @@ from fauna.txn.commit_notifier import CommitNotifier
 from fauna.txn.history import Past, ReshardingStep
 
 if TYPE_CHECKING:
-    from fauna.changes.position import BlockName, Position
-    from fauna.changes.table_definitions import StoredColumns, TableDefinitions
     from fauna.shard.reading_blocks import Blocks, Chain
     from fauna.shard.row_versions import Past as RowVersions
 
@@ -113,7 +117,6 @@ class ChangeSource:
 
     def definitions(self, chains: Sequence[Blocks], heights: Sequence[int]) -> TableDefinitions:
         """Return the table definitions as of the given height on each shard."""
-        from fauna.changes import table_definitions
 
         latest = tuple([
             chain.must_get_header(height).schema if height else 0 for chain, height in zip(chains, heights, strict=True)
@@ -173,8 +176,6 @@ class _Chain:
         return Part(header, partial(self._changes, header))
 
     def _changes(self, header: Header) -> Iterator[bytes]:
-        from fauna.changes.added_columns import with_rows
-        from fauna.changes.recopied_rows import without_recopied
 
         changes = partial(self.blocks.changes_at, header.height)
         if header.schema != header.height:
@@ -189,8 +190,6 @@ class ChangeReader:
         self, source: ChangeSource, begin: str | None, tables: Sequence[str], *, whole: bool = True, visible: EventFilter = _all
     ) -> None:
         from fauna.changes import position as position_of
-        from fauna.changes.position import Position
-        from fauna.changes.table_definitions import TableDefinitions
 
         self._source = source
         self.requested = begin or position_of.NOW  # the position that errors quote
@@ -224,7 +223,6 @@ class ChangeReader:
 
     def _begin(self, begin: str | None) -> Position:
         from fauna.changes import position as position_of
-        from fauna.changes.position import BlockName, Position
 
         found = position_of.parse(begin) if begin is not None else None
         if found is None:
@@ -260,7 +258,6 @@ class ChangeReader:
             raise error("WRONG_POSITION", text, "no transaction of this database was committed at that position")
 
     def _named(self, table: str) -> tuple[str, str]:
-        from fauna.catalog.table_arguments import name_parts
 
         schema, name = name_parts(table)
         if not (schema and name):
@@ -274,7 +271,6 @@ class ChangeReader:
     @property
     def position(self) -> str:
         """Return the current position, which includes filtered events. A stream opened there continues where this one is."""
-        from fauna.changes.position import Position
 
         is_between = not self._at.event and max(self._source.past.begins_us, 1) <= self._pending_us < self._at.time_us
         return str(Position(self._at.time_us, 0, self._pending_us) if is_between else self._at)
@@ -292,7 +288,6 @@ class ChangeReader:
             return self._fetch(limit)
 
     def _fetch(self, limit: int) -> Sequence[ChangeEvent]:
-        from fauna.changes.position import Position
 
         events: list[ChangeEvent] = []
         looked_at = blocks = size = 0
@@ -347,9 +342,6 @@ class ChangeReader:
 
     def _next_transaction(self) -> bool:
         """Start emitting the earliest remaining transaction; return False if there is none yet."""
-        from fauna.changes import table_definitions
-        from fauna.changes.copied_in_moves import net_events
-        from fauna.changes.position import Position
 
         earliest = self._earliest()
         if earliest is None and self._has_new_commits():

@@ -36,12 +36,12 @@ from fauna.chain.encoding import (
 )
 from fauna.changes import event as events
 from fauna.changes.event import TableChange, Values
+from fauna.changes.json_values import Convert, to_json
+from fauna.changes.netting import Netting
 from fauna.nodes import immutable
 from fauna.sqltypes import DEFAULT_COLLATION, Kind, SqlType, Stored
 
 if TYPE_CHECKING:
-    from fauna.changes.json_values import Convert
-    from fauna.changes.netting import Netting
     from fauna.changes.table_definitions import TableDefinitions
 
 GONE: Final = "gone"
@@ -126,7 +126,6 @@ class TransactionEvents:
             yield replace(each, number=number, of_table=place, transaction=names[each.header.shard])
 
     def _unnumbered(self) -> Iterator[PendingEvent]:
-        from fauna.changes.netting import Netting
 
         yield from self._ddl()
         netted = self._netted()
@@ -260,7 +259,6 @@ def _net(netting: Netting, part: int, change: Change, shape: RowShape) -> None:
 
 def _event_value(column: Column) -> Convert:
     """Return a column's converter. HASHED values are masked, since the reader may lack the privilege to see hashes."""
-    from fauna.changes.json_values import to_json
 
     if column.is_hashed:
         return lambda value: MASK

@@ -14,7 +14,6 @@ from fauna.errors import error, unsupported
 from fauna.parser import ast
 from fauna.parser.privilege_words import DECRYPT
 from fauna.parser.trees import walk
-from fauna.sql.routines.triggers import body_of
 from fauna.sqltypes import SqlType
 
 
@@ -41,6 +40,8 @@ def must_hide_from_triggers(old: Table, new: Table) -> None:
     """Raise error 1235 if a column that a trigger names becomes HASHED or ENCRYPTED, because the trigger would then fail."""
     plain = {column.number for column in old.columns if not column.secret}
     if secret := {column.name.lower(): column for column in new.columns if column.secret and column.number in plain}:
+        from fauna.sql.routines.triggers import body_of
+
         for trigger in [each for each in new.triggers if not each.mariadb_only]:
             for _, name, _ in body_of(trigger).given:
                 if (column := secret.get(name.lower())) is not None:

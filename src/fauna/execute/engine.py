@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 import apsw
 
+from fauna.access.secrets.value_ciphers import equal_part
 from fauna.catalog.sqlite.columns import SAME_SECRET
 from fauna.clock import HybridClock
 from fauna.directories import sync_directory
@@ -101,13 +102,11 @@ def configure(connection: apsw.Connection) -> None:
 
 def equal_key(collation: str, text: str) -> Stored:
     """Return a key that is equal exactly for texts that are equal in `collation`."""
-    from fauna.access.secrets.value_ciphers import equal_part
 
     return equal_part(text) if collation == SAME_SECRET else casefold_key(collation)(text)
 
 
 def _compare_secrets(one: str, other: str) -> int:
-    from fauna.access.secrets.value_ciphers import equal_part
 
     one, other = equal_part(one), equal_part(other)
     return (one > other) - (one < other)

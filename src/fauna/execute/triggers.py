@@ -52,13 +52,13 @@ def settle_nulls(
     """Enforce NOT NULL after the triggers have run.  names: the written columns; undefaulted: those that were not given and
     have no default.
     """
-    from fauna.sql.bind.expressions.assignment import cut_to
-
     for name in names:
         column = table.by_name[name]
         if row[name] is not None or column.nullable:
             continue
         if column.sql_type.kind is Kind.TIMESTAMP and name not in undefaulted:
+            from fauna.sql.bind.expressions.assignment import cut_to
+
             row[name] = cut_to(column, supply("utc_now"))
             continue
         condition = "NO_DEFAULT_FOR_FIELD" if name in undefaulted else "BAD_NULL"

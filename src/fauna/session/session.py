@@ -28,7 +28,6 @@ from fauna.session import lifecycle, run_plans, system_time
 from fauna.session.audit import hooks
 from fauna.session.audit.record import DONE, PREPARED, ROLLED_BACK
 from fauna.session.binding import bind, bind_context, planned
-from fauna.session.call import change_streams
 from fauna.session.ddl import lost_temporary_tables, run_ddl
 from fauna.session.digest_plans import MustPlanRowsTogether, insert_plans, literals_at, plan_key, plan_of
 from fauna.session.embedded_shards import EmbeddedShards
@@ -655,6 +654,8 @@ class Session(State):
         self.transactions = self.transactions.leave()
         self.table_locks.forget(self.client.connection_id)
         if self.calls.stream is not None:
+            from fauna.session.call import change_streams
+
             change_streams.close(self)
         self.prepared.clear()
         run_ddl.drop_temporaries(self)
@@ -690,6 +691,8 @@ class Session(State):
         self.prepared.clear()
         self.transactions = self.transactions.leave()
         self.table_locks.forget(self.client.connection_id)
+        from fauna.session.call import change_streams
+
         change_streams.close(self)
         run_ddl.drop_temporaries(self)
         if self.remote is not None:

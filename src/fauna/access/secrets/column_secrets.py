@@ -19,6 +19,19 @@ from fauna.access.acl import NO_PRIVILEGES, AclSnapshot
 from fauna.access.privileges import RequiredPrivilege
 from fauna.access.secrets.master_key import MasterKey
 from fauna.access.secrets.row_keys import FILE, RowKeys, WrappedKey
+from fauna.access.secrets.value_ciphers import (
+    CIPHERS,
+    DETERMINISTIC,
+    ID_BYTES,
+    KEY_BYTES,
+    RANDOMISED,
+    Cipher,
+    ColumnCipher,
+    InvalidCiphertext,
+    number_of_key,
+    place,
+    unpacked,
+)
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog import inet6
 from fauna.catalog.schema import MASK, Catalog
@@ -28,7 +41,6 @@ from fauna.sqltypes import Stored
 
 if TYPE_CHECKING:
     from fauna.access.secrets.key_store import KeyStore
-    from fauna.access.secrets.value_ciphers import Cipher, ColumnCipher
 
 FindMaster = Callable[[], MasterKey | None]
 _KNOWN_MAX: Final = 10_000
@@ -41,7 +53,6 @@ _RECHECK_S: Final = 1.0
 
 def _new_number() -> bytes:
     """Return a new key number: the time followed by random bytes, so that keys used together are stored together."""
-    from fauna.access.secrets.value_ciphers import ID_BYTES
 
     return (time.time_ns() // 1000).to_bytes(_TIME_BYTES, "big") + os.urandom(ID_BYTES - _TIME_BYTES)
 
@@ -68,7 +79,6 @@ def _must_be_named(master: MasterKey, name: str) -> None:
 
 def row_key_numbers(values: Iterable[Stored]) -> set[bytes]:
     """Return the numbers of the row keys with which stored values are encrypted."""
-    from fauna.access.secrets.value_ciphers import RANDOMISED, number_of_key
 
     return {number_of_key(value) for value in values if isinstance(value, bytes) and value[:1] == bytes([RANDOMISED])}
 
@@ -252,7 +262,6 @@ class ColumnSecrets:
 
     def _cipher(self, kind: int, column: str, row: tuple[Stored, ...]) -> Cipher:
         """Return the cipher for this row, or for the column if `row` is empty."""
-        from fauna.access.secrets.value_ciphers import CIPHERS, DETERMINISTIC, KEY_BYTES, RANDOMISED, place
 
         found = self._by_place.get((kind, column, *row))
         if found is not None:
@@ -270,7 +279,6 @@ class ColumnSecrets:
 
     def _cipher_of(self, stored: bytes) -> Cipher | None:
         """Return the cipher that decrypts a value, or None if its key was destroyed."""
-        from fauna.access.secrets.value_ciphers import CIPHERS, number_of_key
 
         number = number_of_key(stored)
         cached = self._by_number.get(number)
@@ -294,7 +302,6 @@ class ColumnSecrets:
 
     def encrypt(self, value: Any, name: str, column: str, *row: Stored) -> bytes | None:
         """Encrypt a value for the row with this primary key.  name: the column's name in error messages."""
-        from fauna.access.secrets.value_ciphers import RANDOMISED, place
 
         _must_be_no_mask(value, name)
         value, column = _as_stored(value, column)
@@ -304,7 +311,6 @@ class ColumnSecrets:
         """Encrypt a value for an existing row with the key of its previous value, so that shredding one key covers the row's
         whole history.
         """
-        from fauna.access.secrets.value_ciphers import place
 
         _must_be_no_mask(value, name)
         value, column = _as_stored(value, column)
@@ -316,7 +322,6 @@ class ColumnSecrets:
 
         The change may be rolled back, so the key is filed where no new row with that primary key will pick it up.
         The rows of a table without a primary key share one key; each gets its own when the table gains a primary key."""
-        from fauna.access.secrets.value_ciphers import number_of_key, place
 
         if before is not None and self._cipher_of(before) is not None:
             keys, table = self.open(), column.partition(".")[0]
@@ -334,7 +339,6 @@ class ColumnSecrets:
 
     def find(self, value: Any, column: str) -> bytes | str | None:
         """Return the ciphertext that a DETERMINISTIC column stores for a value, which may already be that ciphertext."""
-        from fauna.access.secrets.value_ciphers import place
 
         if type(value) is bytes or type(value) is str:
             key = column.partition(" ")[0]
@@ -346,7 +350,6 @@ class ColumnSecrets:
         return self._same(value, column)
 
     def _same(self, value: Any, column: str) -> bytes | str | None:
-        from fauna.access.secrets.value_ciphers import place
 
         if value is None:
             return None
@@ -358,7 +361,6 @@ class ColumnSecrets:
         return cipher.encrypt(0.0 if value == 0 and type(value) is float else value, bound)  # -0.0 equals 0.0
 
     def _column_cipher(self, column: str) -> ColumnCipher:
-        from fauna.access.secrets.value_ciphers import DETERMINISTIC, ColumnCipher
 
         cipher = self._cipher(DETERMINISTIC, column, ())
         assert isinstance(cipher, ColumnCipher)
@@ -372,7 +374,6 @@ class ColumnSecrets:
         """Decrypt a value.  Return NULL if its key was destroyed; raise an error if it was not encrypted for this column and
         row.
         """
-        from fauna.access.secrets.value_ciphers import InvalidCiphertext, place, unpacked
 
         if stored is None:
             return None
@@ -390,7 +391,6 @@ class ColumnSecrets:
         """Return the numbers of the keys that were made for these primary keys, or else of those that were `moved` to them.
 
         table: the prefix of the columns' secret names."""
-        from fauna.access.secrets.value_ciphers import place
 
         keys = self._store
         if keys is None or not keys.master:

@@ -81,11 +81,11 @@ class RowCipher:
 
     def decrypt(self, stored: bytes, bound: bytes) -> int | float | str | bytes:
         """Decrypt a value; raise InvalidCiphertext if it was not encrypted for this location with this key."""
-        from cryptography.exceptions import InvalidTag
+        import cryptography.exceptions
 
         try:
             return decode(self._cipher.decrypt(stored[_HEAD : _HEAD + _NONCE_BYTES], stored[_HEAD + _NONCE_BYTES :], bound))
-        except InvalidTag, ValueError:
+        except cryptography.exceptions.InvalidTag, ValueError:
             raise InvalidCiphertext from None
 
 
@@ -114,11 +114,11 @@ class ColumnCipher:
 
     def decrypt(self, stored: bytes, bound: bytes) -> int | float | str | bytes:
         """Decrypt a value, like `RowCipher.decrypt`."""
-        from cryptography.exceptions import InvalidTag
+        import cryptography.exceptions
 
         try:
             return decode(self._cipher.decrypt(stored[_EQUAL if stored[0] == _FOLDED else _HEAD :], [bound]))
-        except InvalidTag, ValueError:
+        except cryptography.exceptions.InvalidTag, ValueError:
             raise InvalidCiphertext from None
 
     def has_made(self, stored: object, bound: bytes) -> bool:

@@ -336,7 +336,6 @@ def _plan(
     from fauna.ddl.planned import STRICT_MODES
     from fauna.session.ddl.ddl_context import ddl_context, view_columns
     from fauna.session.ddl.stored_expressions import independent_of_session
-    from fauna.sql.bind.expressions.functions import is_built_in
 
     planning = replace(ddl_context(session), is_cheap_to_copy=is_cheap, copy_id=copy_id)
     if isinstance(statement, ast.AlterTable) and statement.ignore:
@@ -352,8 +351,11 @@ def _plan(
     plan = plan_ddl(statement, catalog, planning)
     if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent)) and statement.definer is not None:
         note_missing(session, "@".join(planning.user))
-    if isinstance(statement, ast.CreateProcedure) and statement.returns and is_built_in(statement.procedure.name.upper()):
-        context.warn("NATIVE_FCT_NAME_COLLISION", statement.procedure.name, level="Note")
+    if isinstance(statement, ast.CreateProcedure) and statement.returns:
+        from fauna.sql.bind.expressions.functions import is_built_in
+
+        if is_built_in(statement.procedure.name.upper()):
+            context.warn("NATIVE_FCT_NAME_COLLISION", statement.procedure.name, level="Note")
     for warning in plan.warnings:
         context.add(warning)
     return plan

@@ -10,6 +10,7 @@ from typing import Final
 from fauna.bounded_cache import BoundedCache
 from fauna.clock import shown
 from fauna.native.library import Histogram
+from fauna.parser.digest_text import READ_MAX, common_digest_text, savepoint_digest_text
 from fauna.parser.normalize import normalize
 from fauna.sqltypes import Row
 
@@ -58,7 +59,6 @@ class Digests:
         """Return a statement's digest. `key` is its key in the plan cache, or "" if the caller does not have that.
 
         earlier: other parser flags under which the statement may have been parsed."""
-        from fauna.parser.digest_text import READ_MAX, common_digest_text, savepoint_digest_text
 
         is_known = bool(key)
         key = key or text

@@ -10,6 +10,7 @@ import logging
 from time import time
 from typing import TYPE_CHECKING, Final
 
+from fauna.parser.digest_text import UNREADABLE
 from fauna.session.statement import Statement
 from fauna.session.status.digests import Digest
 
@@ -32,7 +33,6 @@ def observe(session: State, statement: Statement, count: int) -> None:
 
 def record(session: State, statement: Statement) -> None:
     """Time a statement whose result is complete, or a batch."""
-    from fauna.parser.digest_text import UNREADABLE
 
     digests, batch, errno = session.digests, statement.batch, statement.errno
     if digests is None:  # sessions without statistics also keep a retried statement in `untimed`

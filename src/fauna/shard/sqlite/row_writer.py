@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
+from typing import Any, Final, NamedTuple, Protocol
 
 import apsw
 
@@ -11,10 +11,8 @@ from fauna.errors import SqlError
 from fauna.native.library import apply_changes, apply_encoded, decode_row_changes, prepare
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.shapes import Shape, read_shape
+from fauna.shard.sqlite.verbatim import Verbatim
 from fauna.shard.statement_thread import leniently
-
-if TYPE_CHECKING:
-    from fauna.shard.sqlite.verbatim import Verbatim
 
 # The statements for a table, as `native/changes.h` numbers them. A positive number is the bit mask of the columns to update.
 _DELETES: Final = -1
@@ -88,7 +86,6 @@ class RowWriter(dict[tuple[Named, int], Any]):
         Unless they are `forced`, the rows must be as the changes expect. Otherwise a row replaces whatever has one of its keys.
         Errors are SQLite's own, or LookupError for a row that does not fit. `Encoded` ones go only forwards, and unforced.
         """
-        from fauna.shard.sqlite.verbatim import Verbatim
 
         guard = self._handle.guard
         guard.start(None, inline=False)

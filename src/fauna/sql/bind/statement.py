@@ -46,15 +46,17 @@ def _bound(context: BindContext, statement: ast.Statement) -> Plan:
                 if isinstance(name, LocalName):
                     raise error("SP_UNDECLARED_VAR", name)
         return bind_query_plan(context, query, query.into_variables if isinstance(query, ast.Select) else ())
-    from fauna.sql.bind.writes.delete import bind_delete
-    from fauna.sql.bind.writes.insert import InsertBinder
-    from fauna.sql.bind.writes.update import bind_update
-
     if isinstance(statement, ast.Insert):
+        from fauna.sql.bind.writes.insert import InsertBinder
+
         return InsertBinder(context, statement).bind()
     if isinstance(statement, ast.Update):
+        from fauna.sql.bind.writes.update import bind_update
+
         return _of_users(bind_update(context, statement))
     if isinstance(statement, ast.Delete):
+        from fauna.sql.bind.writes.delete import bind_delete
+
         return _of_users(bind_delete(context, statement))
     raise unsupported(type(statement).__name__)
 

@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple
 
 from fauna.long_strings import PIECE, by_pieces, pieces_of, run_end
 from fauna.sql.convert.modes import report
+from fauna.sql.functions.json_validity import is_plainly_json, nests_below
 from fauna.sql.functions.limits import fits
 
 DEPTH_MAX: Final = 32
@@ -90,7 +91,6 @@ _LONG: Final = 1024  # characters from which on it pays to ask SQLite first
 
 def is_json(text: str) -> bool:
     """Return whether `parse` accepts the text."""
-    from fauna.sql.functions.json_validity import is_plainly_json, nests_below
 
     if len(text) > _LONG and is_plainly_json(text) and nests_below(text, DEPTH_MAX):
         return True
@@ -108,7 +108,6 @@ def _has_many_strings(text: str) -> bool:
 
 def parse(text: str) -> Any:
     """Parse a JSON text; raise JsonError if it is invalid."""
-    from fauna.sql.functions.json_validity import nests_below
 
     size = len(text)
     if "\\" not in text and not (size > _HUGE and _has_many_strings(text)):

@@ -21,6 +21,7 @@ from fauna.plan.context import current
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.numbers import round_real
 from fauna.sql.functions.collate import compare_key, fold
+from fauna.sql.functions.intervals import integer_of
 from fauna.sql.functions.limits import bounded, fits, size_of, when_affordable
 from fauna.sql.functions.locales import ENGLISH, find_locale, locale_or_english
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, TypeRule, register
@@ -161,7 +162,6 @@ def _char_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 def _char(*values: Any) -> Text | None:
     """Compute CHAR(). The last argument may be the character set of USING."""
-    from fauna.sql.functions.intervals import integer_of
 
     *numbers, letters = values
     charset = find_charset(numbers[-1]) if len(numbers) > 1 and isinstance(numbers[-1], str) else None

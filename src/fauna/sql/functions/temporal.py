@@ -26,6 +26,7 @@ from fauna.sql.functions.calendar import (
     week_of,
     weekday,
 )
+from fauna.sql.functions.intervals import DATE_UNITS, SIMPLE, TIME_UNITS, add_interval, add_to_time, interval_of
 from fauna.sql.functions.locales import ENGLISH, locale_or_english
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, TypeRule, register
 from fauna.sql.functions.results import (
@@ -465,7 +466,6 @@ def _date_add_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 
 def _date_add_type(base: ArgInfo, quantity: ArgInfo, unit: str) -> SqlType:
-    from fauna.sql.functions.intervals import DATE_UNITS, TIME_UNITS
 
     kind = base.type.kind
     scale = _interval_scale(quantity, unit)
@@ -500,7 +500,6 @@ def _add_plain(base: str, days_or_time: timedelta, scale: int, date_only: bool) 
 
 
 def _add(base: Any, quantity: Any, unit: str, sign: int, scale: int, letters: str) -> Any:
-    from fauna.sql.functions.intervals import DATE_UNITS, SIMPLE, TIME_UNITS, add_interval, add_to_time, interval_of
 
     if letters[0] in "DT" and type(quantity) is int and unit in SIMPLE and abs(quantity) < _PLAIN_MAX:
         plain = _add_plain(

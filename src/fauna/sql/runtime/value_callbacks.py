@@ -26,6 +26,7 @@ from fauna.catalog.values import single
 from fauna.shard.supervisor import paced
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.rounding import round_datetime, round_time
+from fauna.sql.convert.store_numbers import round_double
 from fauna.sql.convert.temporal import ZERO_DATE, with_digits
 from fauna.sql.functions.json_text import JSON_COST
 from fauna.sql.functions.json_values import json_cast, json_key, json_value_as
@@ -40,7 +41,6 @@ _FIRST_OF_1900: Final = 70
 
 def snapped(value: Any, stored_scale: int, scale: int, is_single: int) -> Any:
     """Return what a column with `stored_scale` decimals stores for `value`, if the two are equal at `scale` decimals."""
-    from fauna.sql.convert.store_numbers import round_double
 
     if value is None:
         return None

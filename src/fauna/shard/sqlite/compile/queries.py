@@ -73,6 +73,7 @@ from fauna.ir.operations import (
 from fauna.nodes import replace
 from fauna.shard.sqlite.compile.conditions import logic, planned_once, with_column_collation
 from fauna.shard.sqlite.compile.distinct import counts_texts, prefilter_duplicates
+from fauna.shard.sqlite.compile.effects import has_no_effect
 from fauna.shard.sqlite.compile.exists_as_in import exists_as_in, hides_indexes
 from fauna.shard.sqlite.compile.index_rewrites import for_indexes, keeps_join_order
 from fauna.shard.sqlite.compile.initializers import has_initializer, initializers_first
@@ -277,7 +278,6 @@ class Emitter:
                 text = self._once(node, operation, args)
             if not node.deterministic:
                 self._volatile += is_volatile_call(node)
-                from fauna.shard.sqlite.compile.effects import has_no_effect
 
                 self.is_pure = self.is_pure and has_no_effect(node)
                 self.calls = self.calls or is_stored_call(node)
