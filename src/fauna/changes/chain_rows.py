@@ -20,17 +20,17 @@ from fauna import deferred
 from fauna.catalog.literals import sqlite_name
 from fauna.catalog.schema import Table
 from fauna.chain.encoding import Header, block_hash, decode_header
-from fauna.changes.reader import ChangeSource
 from fauna.clock import parsed_us, shown
 from fauna.nodes import immutable
 from fauna.sql.fauna_schema import COLUMNS, GTRID_COLLATION, STREAMED
 from fauna.sql.runtime.row_tables import RowCursor, RowTable
 
 if TYPE_CHECKING:
+    from fauna.changes.reader import ChangeSource
     from fauna.changes.transaction_events import PendingEvent
     from fauna.shard.reading_blocks import Blocks
 
-Source = Callable[[], ChangeSource | None]
+type Source = Callable[[], ChangeSource | None]
 Masked = Callable[[Table], frozenset[str]]
 """A function that returns the columns to mask for the running statement, given an earlier definition of a table."""
 Row = tuple[Any, ...]

@@ -9,10 +9,12 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from fauna import deferred
+
 _LEADING: Final = r"(?: [\s(] | --[ \t][^\n]*(?:\n|$) | \#[^\n]*(?:\n|$) | /\*(?!M?!)(?:(?!\*/).)*\*/ )*+"
-_KEYWORD: Final = re.compile(_LEADING + r"(\w*)", re.VERBOSE | re.DOTALL)
+_KEYWORD: Final = deferred.pattern(_LEADING + r"(\w*)", re.VERBOSE | re.DOTALL)
 # Unknown keywords invalidate: preparing again costs a round trip, but a stale statement gives a wrong result.
-_KEEPS: Final = re.compile(
+_KEEPS: Final = deferred.pattern(
     _LEADING
     + r"""
     (?: SET \s+ STATEMENT \s+ (?: \w+ \s*=\s* (?: [\w.]+ \b | \? | '[^'\\]*' ) [\s,]* )+? FOR \s+ )?
@@ -27,7 +29,7 @@ NEVER_COMMITS: Final = frozenset(
 )  # fmt: skip
 """The first words of the statements that commit nothing inside a transaction."""
 _MAY_CONTAIN_SET: Final = frozenset({"SET", "EXECUTE", "BEGIN", "IF", "CASE", "WHILE", "LOOP", "REPEAT", "FOR", ""})
-_SETS_CHARSET: Final = re.compile(
+_SETS_CHARSET: Final = deferred.pattern(
     r"(?:\bSET|,)\s*(?:(?:SESSION|LOCAL)\s|@@(?:(?:session|local)\s*\.)?)?\s*"
     r"(?:(?:NAMES|CHARSET)\b(?!\s*[=,])|CHARACTER[\s_]SET)",
     re.IGNORECASE,

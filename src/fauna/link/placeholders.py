@@ -12,6 +12,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
+from fauna import deferred
 from fauna.bounded_cache import BoundedCache
 from fauna.link.exceptions import ProgrammingError
 
@@ -20,8 +21,10 @@ Params = Sequence[Any] | Mapping[str, Any] | None
 CACHED_MAX: Final = 4096
 _OTHER_TOKENS: Final = r"`[^`]*`|--[ \t\n][^\n]*|\#[^\n]*|/\*.*?\*/"
 _PLACEHOLDERS: Final = r"%\((?P<name>[^)]*)\)s|(?P<mark>%s|\?)|(?P<percent>%%)"
-_TOKEN: Final = re.compile(rf"""(?P<quoted>'(?:[^'\\]|\\.|'')*'|"(?:[^"\\]|\\.|"")*"|{_OTHER_TOKENS})|{_PLACEHOLDERS}""", re.S)
-_TOKEN_WITHOUT_ESCAPES: Final = re.compile(rf"""(?P<quoted>'[^']*'|"[^"]*"|{_OTHER_TOKENS})|{_PLACEHOLDERS}""", re.S)
+_TOKEN: Final = deferred.pattern(
+    rf"""(?P<quoted>'(?:[^'\\]|\\.|'')*'|"(?:[^"\\]|\\.|"")*"|{_OTHER_TOKENS})|{_PLACEHOLDERS}""", re.S
+)
+_TOKEN_WITHOUT_ESCAPES: Final = deferred.pattern(rf"""(?P<quoted>'[^']*'|"[^"]*"|{_OTHER_TOKENS})|{_PLACEHOLDERS}""", re.S)
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from os.path import commonprefix
 from typing import Final
 
+from fauna import deferred
 from fauna.errors import SqlError
 from fauna.parser import parse
 from fauna.parser.lexer import END, ERROR, LITERALS, tokenize
@@ -16,16 +17,16 @@ READ_MAX: Final = 4096
 """The number of characters of a statement that decide its digest text."""
 UNREADABLE: Final = "(not valid SQL)"
 _VALUE: Final = r"(?:-?\?|NULL|DEFAULT)"
-_LIST: Final = re.compile(rf"\b(IN|VALUES?) ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?(?:\)|[-, ]*\w*$)", re.I)
-_MORE_ROWS: Final = re.compile(rf"(?<=\(\.\.\.\))(?: ?, ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?\))*+(?: ?,[-(?, \w]*$)?", re.I)
+_LIST: Final = deferred.pattern(rf"\b(IN|VALUES?) ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?(?:\)|[-, ]*\w*$)", re.I)
+_MORE_ROWS: Final = deferred.pattern(rf"(?<=\(\.\.\.\))(?: ?, ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?\))*+(?: ?,[-(?, \w]*$)?", re.I)
 # ORMs give each savepoint a new name, and those digests would evict all others.
 _BEFORE_SAVEPOINT: Final = "((?:RELEASE )?SAVEPOINT|ROLLBACK(?: WORK)? TO(?: SAVEPOINT)?)"
-_SAVEPOINT: Final = re.compile(rf"^{_BEFORE_SAVEPOINT} .+", re.I | re.S)
-_PLAIN_SAVEPOINT: Final = re.compile(rf"{_BEFORE_SAVEPOINT} (?:\w+|`\w+`)", re.I | re.A)
+_SAVEPOINT: Final = deferred.pattern(rf"^{_BEFORE_SAVEPOINT} .+", re.I | re.S)
+_PLAIN_SAVEPOINT: Final = deferred.pattern(rf"{_BEFORE_SAVEPOINT} (?:\w+|`\w+`)", re.I | re.A)
 # Text for which the lexer's rules are not needed: plain names, numbers and strings, and no comments.
 _PLAIN_LITERAL: Final = r"'[^'\\]*+'(?!')|[0-9](?<![\w.][0-9])[0-9]*+(?:\.[0-9]++)?+(?![\w.'])"
-_PLAIN_TEXT: Final = re.compile(rf"(?:[ \t\r\n.,()=<>*+?]++|`[A-Za-z_]\w*+`|[A-Za-z_]\w*+(?!')|{_PLAIN_LITERAL})*+", re.A)
-_PLAIN_LITERALS: Final = re.compile(_PLAIN_LITERAL, re.A)
+_PLAIN_TEXT: Final = deferred.pattern(rf"(?:[ \t\r\n.,()=<>*+?]++|`[A-Za-z_]\w*+`|[A-Za-z_]\w*+(?!')|{_PLAIN_LITERAL})*+", re.A)
+_PLAIN_LITERALS: Final = deferred.pattern(_PLAIN_LITERAL, re.A)
 
 
 def digest_text(text: str, flags: int) -> str:

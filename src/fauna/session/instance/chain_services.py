@@ -6,7 +6,6 @@ import os
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-from fauna.changes.reader import ChangeSource
 from fauna.deferred import component
 from fauna.execute.engine import stored_columns
 from fauna.follow.file_copies import FileCopies
@@ -16,6 +15,7 @@ from fauna.txn.retention import PrunedTable, Pruner, Retention
 from fauna.txn.storage import Storage
 
 if TYPE_CHECKING:
+    from fauna.changes.reader import ChangeSource
     from fauna.follow.consistent_cut import Cuts
     from fauna.shard.chained import ChainedShard
 
@@ -39,6 +39,8 @@ class ChainServices:
 
     @component
     def changes(self) -> ChangeSource:
+        from fauna.changes.reader import ChangeSource
+
         storage = self._storage
         return ChangeSource(
             lambda: storage.shards, self.past, storage.clock, storage.growth, lambda: storage.catalog, stored_columns(),

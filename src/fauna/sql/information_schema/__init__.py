@@ -20,18 +20,9 @@ from collections.abc import Callable, Iterable
 from operator import methodcaller
 from typing import Final
 
+from fauna import deferred
 from fauna.nodes import immutable
-from fauna.sql.information_schema import (
-    constraints,
-    definitions,
-    innodb,
-    mysql_tables,
-    objects,
-    privilege_tables,
-    routines,
-    server,
-    triggers,
-)
+from fauna.sql.information_schema import definitions, innodb, mysql_tables, server
 from fauna.sql.information_schema.info_context import (
     InfoContext,
     Process,
@@ -55,24 +46,29 @@ class InfoTable:
         return next(at for at, each in enumerate(self.columns) if each.name == column)
 
 
+def _rows(module: str, function: str) -> Callable[..., Iterable[Row]]:
+    """Return a function from a module of this package, which is imported on first use."""
+    return deferred.function(f"{__name__}.{module}", function)
+
+
 _COLUMNS: Final = definitions.load()
 
 _ROWS: Final[dict[str, Callable[[InfoContext], Iterable[Row]]]] = {
-    "SCHEMATA": objects.schemata,
-    "TABLES": lambda context: objects.tables(context, _COLUMNS),
-    "COLUMNS": lambda context: objects.columns(context, _COLUMNS),
-    "STATISTICS": objects.statistics,
-    "VIEWS": objects.views,
-    "PARTITIONS": objects.partitions,
-    "GEOMETRY_COLUMNS": objects.geometry_columns,
-    "ROUTINES": routines.routines,
-    "PARAMETERS": routines.parameters,
-    "TRIGGERS": triggers.triggers,
-    "EVENTS": triggers.events,
-    "KEY_COLUMN_USAGE": constraints.key_column_usage,
-    "TABLE_CONSTRAINTS": constraints.table_constraints,
-    "REFERENTIAL_CONSTRAINTS": constraints.referential_constraints,
-    "CHECK_CONSTRAINTS": constraints.check_constraints,
+    "SCHEMATA": _rows("objects", "schemata"),
+    "TABLES": lambda context: _rows("objects", "tables")(context, _COLUMNS),
+    "COLUMNS": lambda context: _rows("objects", "columns")(context, _COLUMNS),
+    "STATISTICS": _rows("objects", "statistics"),
+    "VIEWS": _rows("objects", "views"),
+    "PARTITIONS": _rows("objects", "partitions"),
+    "GEOMETRY_COLUMNS": _rows("objects", "geometry_columns"),
+    "ROUTINES": _rows("routines", "routines"),
+    "PARAMETERS": _rows("routines", "parameters"),
+    "TRIGGERS": _rows("triggers", "triggers"),
+    "EVENTS": _rows("triggers", "events"),
+    "KEY_COLUMN_USAGE": _rows("constraints", "key_column_usage"),
+    "TABLE_CONSTRAINTS": _rows("constraints", "table_constraints"),
+    "REFERENTIAL_CONSTRAINTS": _rows("constraints", "referential_constraints"),
+    "CHECK_CONSTRAINTS": _rows("constraints", "check_constraints"),
     "ENGINES": server.engines,
     "CHARACTER_SETS": server.character_sets,
     "COLLATIONS": server.collations,
@@ -87,24 +83,24 @@ _ROWS: Final[dict[str, Callable[[InfoContext], Iterable[Row]]]] = {
     "INNODB_LOCKS": innodb.locks,
     "INNODB_LOCK_WAITS": innodb.lock_waits,
     **{name: methodcaller("innodb_rows", name) for name in innodb.OF_DATA_NODES},
-    "USER_PRIVILEGES": privilege_tables.user_privileges,
-    "SCHEMA_PRIVILEGES": privilege_tables.schema_privileges,
-    "TABLE_PRIVILEGES": privilege_tables.table_privileges,
-    "COLUMN_PRIVILEGES": privilege_tables.column_privileges,
-    "APPLICABLE_ROLES": privilege_tables.applicable_roles,
+    "USER_PRIVILEGES": _rows("privilege_tables", "user_privileges"),
+    "SCHEMA_PRIVILEGES": _rows("privilege_tables", "schema_privileges"),
+    "TABLE_PRIVILEGES": _rows("privilege_tables", "table_privileges"),
+    "COLUMN_PRIVILEGES": _rows("privilege_tables", "column_privileges"),
+    "APPLICABLE_ROLES": _rows("privilege_tables", "applicable_roles"),
     "PLUGINS": server.plugins,
     "ALL_PLUGINS": server.plugins,
     "KEYWORDS": server.keywords,
     "INNODB_FT_DEFAULT_STOPWORD": server.stop_words,
     "SQL_FUNCTIONS": server.sql_functions,
-    "ENABLED_ROLES": privilege_tables.enabled_roles,
+    "ENABLED_ROLES": _rows("privilege_tables", "enabled_roles"),
     "user_variables": server.user_variables,
 }
 
 TABLES: Final[dict[str, InfoTable]] = {
     name: InfoTable(name, columns, _ROWS.get(name, server.nothing)) for name, columns in _COLUMNS.items()
 }
-_MYSQL_ROWS: Final = {**mysql_tables.ROWS, "proc": routines.proc, "event": triggers.event_rows}
+_MYSQL_ROWS: Final = {**mysql_tables.ROWS, "proc": _rows("routines", "proc"), "event": _rows("triggers", "event_rows")}
 MYSQL_TABLES: Final[dict[str, InfoTable]] = {
     name: InfoTable(name, columns, _MYSQL_ROWS[name]) for name, columns in mysql_tables.COLUMNS.items()
 }
