@@ -14,7 +14,7 @@ from bench.figures import Figure, growth, table
 ROOT: Final = Path(__file__).resolve().parents[1]
 PAGE: Final = ROOT / "docs" / "benchmarks.md"
 KEPT: Final = ROOT / "bench" / "results" / "figures.json"
-_APPLICATIONS: Final = "\n## Applications\n"  # the last section; it ends with its table, which alone is generated
+_WRITTEN: Final = "\n## Embedded programs\n"  # from here on, only the last table is generated
 
 _TEXT: Final = """# Benchmarks
 
@@ -70,7 +70,7 @@ def remember(figures: list[Figure]) -> list[Figure]:
 def write(figures: list[Figure]) -> None:
     days = " and ".join(sorted({each.day for each in figures}))
     machine = f"{os.cpu_count()} processors, {platform.system()} {platform.release()}, Python {platform.python_version()}"
-    _, heading, applications = PAGE.read_text().partition(_APPLICATIONS)
+    _, heading, written = PAGE.read_text().partition(_WRITTEN)
     PAGE.write_text(
         _TEXT.format(
             table=table(figures),
@@ -79,7 +79,7 @@ def write(figures: list[Figure]) -> None:
             machine=machine,
         )
         + heading
-        + applications
+        + written
     )
 
 

@@ -57,12 +57,13 @@ def test_a_server_has_imported_what_statements_need(tmp_path):
     [
         ("parser.statements", "_parser", "parser"),
         ("ddl.plan_ddl", "_planner", "ddl"),
+        ("sql.information_schema", "_rows", "sql.information_schema"),
         ("session.statements.dispatch", "_handler", "session"),
     ],
 )
 def test_dispatch_tables_name_existing_functions(table, helper, package):
     named = re.findall(rf'{helper}\(\s*"([\w.]+)",\s*"(\w+)"', MODULES[table].read_text("utf-8"))
-    assert len(named) > 20
+    assert len(named) > 10
     assert [name for module, name in named if not hasattr(import_module(f"fauna.{package}.{module}"), name)] == []
 
 
@@ -90,3 +91,23 @@ def test_importing_leaves_the_collector_as_it_was():
     with pytest.raises(ImportError), deferred.importing():
         import_module("fauna.missing")
     assert (gc.isenabled(), bool(gc.get_freeze_count())) == (True, bool(frozen))
+
+
+def test_threads_may_need_different_modules_at_once(tmp_path):
+    code = """
+import sys, threading
+from concurrent.futures import ThreadPoolExecutor
+from fauna import database
+def run(sql):
+    with database.connect(path=sys.argv[1], database="shop") as db:
+        ready.wait()
+        return len(list(db.query(sql)))
+ready = threading.Barrier(len(sys.argv[2:]))
+sys.setswitchinterval(1e-5)
+print(*ThreadPoolExecutor(ready.parties).map(run, sys.argv[2:]))
+"""
+    rows = {
+        _FIRST[0][0]: 0, "CREATE VIEW v AS SELECT UPPER('a')": 0, "CREATE PROCEDURE p() SELECT 1": 0, "CREATE USER ann": 0,
+        "SHOW CREATE DATABASE shop": 1, "EXPLAIN SELECT 1": 1, "XA RECOVER": 0, "SELECT COUNT(*) FROM fauna.changes": 1,
+    }  # fmt: skip
+    assert _printed(code, tmp_path, *rows) == [*map(str, rows.values())]
