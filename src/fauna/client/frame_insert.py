@@ -4,22 +4,26 @@ from __future__ import annotations
 
 import re
 import sys
+import threading
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator
+from itertools import chain, pairwise
 from typing import Any, Final, NamedTuple
 
 from fauna.catalog.literals import quote_name
 from fauna.client.frame_literals import Column, python_values, row_texts
 from fauna.client.queries import with_plain_values
 from fauna.client.session_rules import SessionRules
+from fauna.daemon_pool import DaemonPool
 from fauna.link.exceptions import Error, ProgrammingError, error_of
 from fauna.link.frames import import_pyarrow
-from fauna.link.interface import Runner
+from fauna.link.interface import Answer, Runner
 from fauna.link.sql_text import name_parts
 
 BATCH_ROWS: Final = 50_000  # converted to text at once
 BATCH_BYTES: Final = 16 << 20
 STATEMENT_BYTES: Final = 1 << 20  # far below max_allowed_packet
+_END: Final[Any] = None
 _AT_ROW: Final = re.compile(r"(?<= at row )\d+$")
 
 
@@ -28,6 +32,17 @@ class Frame(NamedTuple):
 
     names: list[str]
     batches: Iterable[list[Column]]
+
+
+class _InTurns:
+    """A runner for two threads."""
+
+    def __init__(self, runner: Runner) -> None:
+        self._runner, self._turn = runner, threading.Lock()
+
+    def run(self, sql: str, params: Any = None, *, stream: bool = False) -> Answer:
+        with self._turn:
+            return self._runner.run(sql, params, stream=stream)
 
 
 def read_frame(frame: Any) -> Frame:
@@ -49,22 +64,26 @@ def read_frame(frame: Any) -> Frame:
 def insert_frame(runner: Runner, table: str, names: list[str], batches: Iterable[list[Column]]) -> int:
     """Insert the rows, and return their number. The caller makes that atomic."""
     into = f"INSERT INTO {quote_name(*name_parts(table, 'table'))} ({', '.join(map(quote_name, names))})"
-    rules, done = SessionRules(runner), 0
-    for columns in batches:
-        for count, sql, params in _statements(into, names, columns, rules):
-            try:
-                runner.run(sql, params)
-            except Error as problem:
-                raise _renumbered(problem, done) from None
-            done += count
+    runner, done = _InTurns(runner), 0
+    rules = SessionRules(runner)
+    with DaemonPool(1, "fauna-frame") as writer:  # Arrow writes the next batch's text while this one is inserted
+        written = ((columns, writer.submit(row_texts, names, columns, rules)) for columns in batches)
+        for (columns, texts), _ in pairwise(chain(written, [_END])):
+            for count, sql, params in _statements(into, names, columns, texts.result(), rules):
+                try:
+                    runner.run(sql, params)
+                except Error as problem:
+                    raise _renumbered(problem, done) from None
+                done += count
     if not done:  # wrong names are an error even then
         runner.run(f"{into} SELECT {', '.join(['NULL'] * len(names))} FROM DUAL WHERE FALSE")
     return done
 
 
-def _statements(into: str, names: list[str], columns: list[Column], rules: SessionRules) -> Iterator[tuple[int, str, Any]]:
+def _statements(
+    into: str, names: list[str], columns: list[Column], texts: Any, rules: SessionRules
+) -> Iterator[tuple[int, str, Any]]:
     """Yield the number of rows, the text and the parameters of each statement of a batch."""
-    texts = row_texts(names, columns, rules)
     _, offsets, data = texts.buffers()
     starts = memoryview(offsets).cast("q")[texts.offset : texts.offset + len(texts) + 1]
     at = 0

@@ -42,6 +42,10 @@ int sha256(unsigned char first, const void *a, size_t a_size, const void *b, siz
   return 1;
 }
 
+int hashes_without_python(void) {
+  return finish != NULL;
+}
+
 static void look_in(void *library) {
   if (library == NULL) return;
   *(void **)&begin = dlsym(library, "SHA256_Init");

@@ -10,4 +10,7 @@ enum { DIGEST_BYTES = 32 };
 /* Hash the byte `first`, then `a`, then `b`, which may be empty. Return 0 with an exception set on failure. */
 int sha256(unsigned char first, const void *a, size_t a_size, const void *b, size_t b_size, unsigned char *digest);
 
+/* Return whether `sha256` can be called without the GIL. */
+int hashes_without_python(void);
+
 #endif

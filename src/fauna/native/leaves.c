@@ -2,22 +2,56 @@
 #include "digest.h"
 #include "images.h"
 
-/* Add a leaf to the roots of the complete subtrees, largest first, of a tree with `size` leaves. */
-static int add_leaf(PyObject *peaks, uint64_t size, unsigned char *leaf) {
-  for (; size & 1; size >>= 1) {
-    Py_ssize_t last = PyList_Size(peaks) - 1;
-    PyObject *peak = last < 0 ? NULL : PyList_GetItem(peaks, last);
-    if (peak == NULL || !PyBytes_Check(peak)) {
-      if (!PyErr_Occurred()) PyErr_SetString(PyExc_ValueError, "the tree is not that large");
-      return -1;
-    }
-    if (!sha256(1, PyBytes_AsString(peak), (size_t)PyBytes_Size(peak), leaf, DIGEST_BYTES, leaf)) return -1;
-    if (PyList_SetSlice(peaks, last, last + 1, NULL) < 0) return -1;
+enum { PEAKS_MAX = 65, LONG_BYTES = 1 << 16 }; /* other threads run while a longer payload is hashed */
+
+/* The roots of the complete subtrees, largest first, of a tree with `size` leaves. */
+typedef struct {
+  unsigned char peaks[PEAKS_MAX][DIGEST_BYTES];
+  Py_ssize_t count;
+  uint64_t size;
+} Tree;
+
+static int read_tree(Tree *tree, PyObject *peaks, PyObject *size) {
+  tree->size = PyLong_AsUnsignedLongLong(size);
+  if (PyErr_Occurred()) return 0;
+  tree->count = PyList_Size(peaks);
+  int fits = tree->count == __builtin_popcountll(tree->size);
+  for (Py_ssize_t i = 0; fits && i < tree->count; i++) {
+    PyObject *peak = PyList_GetItem(peaks, i);
+    fits = PyBytes_Check(peak) && PyBytes_Size(peak) == DIGEST_BYTES;
+    if (fits) memcpy(tree->peaks[i], PyBytes_AsString(peak), DIGEST_BYTES);
   }
-  PyObject *bytes = PyBytes_FromStringAndSize((char *)leaf, DIGEST_BYTES);
-  int added = bytes == NULL ? -1 : PyList_Append(peaks, bytes);
-  Py_XDECREF(bytes);
-  return added;
+  if (!fits) PyErr_SetString(PyExc_ValueError, "the tree is not that large");
+  return fits;
+}
+
+static int write_peaks(const Tree *tree, PyObject *peaks) {
+  if (PyList_SetSlice(peaks, 0, PyList_Size(peaks), NULL) < 0) return 0;
+  for (Py_ssize_t i = 0; i < tree->count; i++) {
+    PyObject *peak = PyBytes_FromStringAndSize((const char *)tree->peaks[i], DIGEST_BYTES);
+    int added = peak != NULL && PyList_Append(peaks, peak) == 0;
+    Py_XDECREF(peak);
+    if (!added) return 0;
+  }
+  return 1;
+}
+
+/* Add each change of a payload as a leaf. */
+static int grow(Tree *tree, const unsigned char *at, size_t bytes) {
+  for (size_t done = 0; done < bytes;) {
+    size_t length = 0;
+    for (int shift = 0;; shift += 7) {
+      length |= (size_t)(at[done] & 0x7F) << shift;
+      if (at[done++] < 0x80) break;
+    }
+    unsigned char leaf[DIGEST_BYTES];
+    if (!sha256(0, at + done, length, NULL, 0, leaf)) return 0;
+    done += length;
+    for (uint64_t size = tree->size++; size & 1; size >>= 1)
+      if (!sha256(1, tree->peaks[--tree->count], DIGEST_BYTES, leaf, DIGEST_BYTES, leaf)) return 0;
+    memcpy(tree->peaks[tree->count++], leaf, DIGEST_BYTES);
+  }
+  return 1;
 }
 
 /* add_leaves(changes, peaks, size): add the changes to `peaks`, and return them in payload format. */
@@ -27,26 +61,25 @@ static PyObject *add_leaves(PyObject *module, PyObject *const *given, Py_ssize_t
     PyErr_SetString(PyExc_TypeError, "add_leaves(changes, peaks, size)");
     return NULL;
   }
-  uint64_t size = PyLong_AsUnsignedLongLong(given[2]);
-  if (PyErr_Occurred()) return NULL;
+  Tree tree;
   Buffer payload = {0};
-  int failed = 0;
-  for (Py_ssize_t i = 0; !failed && i < PyList_Size(given[0]); i++) {
-    PyObject *change = PyList_GetItem(given[0], i);
-    unsigned char leaf[DIGEST_BYTES];
+  int is_done = read_tree(&tree, given[1], given[2]);
+  for (Py_ssize_t i = 0; is_done && i < PyList_Size(given[0]); i++) {
     char *bytes;
     Py_ssize_t length;
-    failed = change == NULL || PyBytes_AsStringAndSize(change, &bytes, &length) < 0;
-    if (failed) break;
+    is_done = PyBytes_AsStringAndSize(PyList_GetItem(given[0], i), &bytes, &length) == 0;
+    if (!is_done) break;
     put_varint(&payload, (uint64_t)length);
     buffer_put(&payload, bytes, (size_t)length);
-    failed = !sha256(0, bytes, (size_t)length, NULL, 0, leaf) || add_leaf(given[1], size++, leaf) < 0;
   }
-  if (!failed && payload.failed) {
-    PyErr_NoMemory();
-    failed = 1;
+  if (is_done && payload.failed) is_done = PyErr_NoMemory() != NULL;
+  if (is_done) {
+    PyThreadState *state = payload.size > LONG_BYTES && hashes_without_python() ? PyEval_SaveThread() : NULL;
+    is_done = grow(&tree, payload.data, payload.size);
+    if (state != NULL) PyEval_RestoreThread(state);
   }
-  PyObject *found = failed ? NULL : PyBytes_FromStringAndSize((char *)payload.data, (Py_ssize_t)payload.size);
+  is_done = is_done && write_peaks(&tree, given[1]);
+  PyObject *found = is_done ? PyBytes_FromStringAndSize((char *)payload.data, (Py_ssize_t)payload.size) : NULL;
   buffer_free(&payload);
   return found;
 }

@@ -9,6 +9,7 @@ from contextlib import nullcontext
 
 import pytest
 
+from fauna.shard.sqlite.transactions import payloads
 from fauna.shard.sqlite.transactions.changes import ROWS_IN_MEMORY
 from fauna.sqltypes import MustMove, MustWait
 from tests.generators.interleavings import answer, database, spilling
@@ -191,3 +192,27 @@ def test_others_go_on_while_the_file_applies_a_large_commit(monkeypatch):
             may_end.set()
         committed.result()
         assert found == answer(other, "SELECT CAST(6 AS DECIMAL)")
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_changes_that_were_hashed_ahead_and_then_undone_are_not_sealed(seed, monkeypatch):
+    monkeypatch.setattr(payloads, "PART_BYTES", 2000)
+    dice, kept = random.Random(seed), 0
+    with spilling(), database(1 + seed % 2, 1) as (session,):
+        script(
+            session, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT)", "CREATE TEMPORARY TABLE own (n INT)", "BEGIN"
+        )
+        for _ in range(8):
+            rows = dice.choice((3, 300))
+            script(session, "SAVEPOINT s", f"INSERT INTO t (v) SELECT MD5(seq) FROM seq_1_to_{rows}")
+            if dice.random() < 0.15:
+                script(session, "INSERT INTO own SELECT seq FROM seq_1_to_50")
+            if dice.random() < 0.3:
+                script(session, "ROLLBACK TO s")
+            else:
+                kept += rows
+        script(session, "COMMIT")
+        assert answer(session, "SELECT COUNT(*) FROM fauna.changes WHERE `table` = 't' AND op = 'INSERT'") == answer(
+            session, f"SELECT {kept}"
+        )
+        assert_intact(session)

@@ -241,21 +241,31 @@ def pack_parts(
 ) -> None:
     """Add changes to the frontier, and `put` them in numbered parts of a size that readers accept, starting with `part`."""
     parts: list[bytes] = []
+    small: list[bytes] = []  # hashed in one call, without the interpreter lock
     size = 0
+
+    def add_small() -> None:
+        if small:
+            parts.append(add_changes(frontier, small))
+            small.clear()
+
     for run in _runs(changes):
         if len(run[0]) < _AT_ONCE_BYTES:
-            parts.append(add_changes(frontier, run))
+            small += run
         else:
+            add_small()
             leaf = sha256(b"\x00")
-            leaf.update(run[0])  # hashed in place, without the interpreter lock
+            leaf.update(run[0])  # hashed in place
             frontier.add(leaf.digest())
-            parts += varint(len(run[0])), run[0]
+            parts.extend((varint(len(run[0])), run[0]))
         size += sum(map(len, run))
         run.clear()  # keep at most one copy of a large change besides the engine's
         if size >= PART_BYTES:
+            add_small()
             put(part, packer.pack(parts))
             size = 0
             part += 1
+    add_small()
     if parts:
         put(part, packer.pack(parts))
 

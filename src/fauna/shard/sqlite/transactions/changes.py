@@ -12,6 +12,7 @@ from typing import IO, Any, Final
 from fauna.errors import error
 from fauna.native.library import decode_row_changes, encode_row_changes, size_of_changes
 from fauna.shard.sqlite.row_writer import Encoded
+from fauna.shard.sqlite.transactions.payloads import EarlyPayload
 from fauna.sqltypes import Row
 
 Change = tuple[Any, Hashable, Row | None, Row | None]
@@ -35,7 +36,7 @@ class Changes:
     size      an upper estimate of the bytes of all rows
     """
 
-    __slots__ = ("_chunks", "_file", "_lock", "_numbers", "_tail_from", "is_large", "size", "spilled", "tail")
+    __slots__ = ("_chunks", "_early", "_file", "_lock", "_numbers", "_tail_from", "is_large", "size", "spilled", "tail")
 
     def __init__(self) -> None:
         self.tail: list[Change] = []
@@ -63,6 +64,7 @@ class Changes:
             if self._file is None:
                 self._lock = threading.Lock()
                 self._numbers: dict[Any, int] = {}
+                self._early: EarlyPayload | None = None
                 self._chunks: list[tuple[int, int, int, frozenset[Any]]] = []  # first index, offset, bytes, tables
                 self._file = temporary_file("faunadb-changes-", buffered=False)
                 self.is_large = True
@@ -90,6 +92,16 @@ class Changes:
             self._chunks.append((self.spilled, offset, size, tables))
             self.spilled += len(chunk)
             self.tail = self.tail[len(chunk) :]
+        if len(encoded) == len(chunk) and (table := chunk[0][0]).is_sealed:
+            early, self._early = EarlyPayload(table.shard) if len(self._chunks) == 1 else self._early, None
+            if early is not None and early.chunks == len(self._chunks) - 1 and early.shard is table.shard:
+                early.add(table, encoded)
+            self._early = early  # not after an exception, which may have left it half changed
+
+    def take_early(self) -> EarlyPayload | None:
+        """Return the payload of the first stored chunks, once."""
+        early, self._early = self._early, None
+        return early
 
     def chunks(
         self, start: int = 0, end: int | None = None, *, backward: bool = False, of: frozenset[Any] | None = None
@@ -113,9 +125,9 @@ class Changes:
             if chunk:
                 yield chunk
 
-    def as_stored(self, of: frozenset[Any] | None = None) -> Iterator[list[Change] | Encoded]:
+    def as_stored(self, of: frozenset[Any] | None = None, skipped: int = 0) -> Iterator[list[Change] | Encoded]:
         """Do `chunks` for all changes of a list that is complete, but leave those that are stored encoded as they are."""
-        for _, offset, size, tables in self._chunks if self.is_large else ():
+        for _, offset, size, tables in self._chunks[skipped:] if self.is_large else ():
             if of is None or of & tables:
                 chunk = self._read(offset, size)
                 yield chunk if of is None or of >= tables else [change for change in chunk if change[0] in of]
@@ -146,6 +158,8 @@ class Changes:
         at = bisect_right(self._chunks, length, key=lambda chunk: chunk[0]) - 1
         first, offset, size, _ = self._chunks[at]
         tail = self._load(offset, size)[: length - first] if length > first else []
+        if self._early is not None and at < self._early.chunks:
+            self._early = None
         with self._lock:
             del self._chunks[at:]
             self.spilled, self.tail = first, tail

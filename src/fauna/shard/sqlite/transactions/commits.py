@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.chain.encoding import Header, block_hash, split_payload, varint
 from fauna.chain.merkle import Frontier
-from fauna.chain.packing import IN_PARTS, PART_BYTES, Packer, unpacked
+from fauna.chain.packing import IN_PARTS, Packer, unpacked
 from fauna.errors import StartError
 from fauna.native.library import encode_row_changes, seal_block
 from fauna.shard.sqlite.chain.netting import CATALOG
@@ -18,10 +18,10 @@ from fauna.shard.sqlite.row_writer import Encoded
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.shard.sqlite.transactions.commit_log import BLOCK, HEADER_LENGTH, PART, UNSEALED, CommitLog, Frame, split_block
 from fauna.shard.sqlite.transactions.locks import Table
+from fauna.shard.sqlite.transactions.payloads import Payload
 from fauna.shard.stamp import Stamp
 
 if TYPE_CHECKING:
-    from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
     from fauna.shard.sqlite.parts import ShardParts, TransactionParts
 
 _LOG: Final = logging.getLogger(__name__)
@@ -44,29 +44,6 @@ def netted(changes: list[Change]) -> list[Change]:
     return [(table, key, old, new) for row, (table, key, _, new) in last.items() if (old := first[row]) or new]
 
 
-class _Payload:
-    """Encoded changes. Once they are many, they are hashed and compressed as they arrive, before the commit has its turn."""
-
-    __slots__ = ("_bytes", "few", "prefix")
-
-    def __init__(self) -> None:
-        self.few: list[bytes] = []
-        self._bytes = 0
-        self.prefix: BlockPrefix | None = None
-
-    def add(self, encoded: list[bytes], size: int) -> None:
-        """Add changes of a transaction whose `size` is as in `Changes`."""
-        self.few += encoded
-        if size > PART_BYTES // 4:
-            self._bytes += sum(map(len, encoded))
-            from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
-
-            if self._bytes > PART_BYTES:
-                self.prefix = self.prefix or BlockPrefix()
-                self.prefix.add(self.few)
-                self.few, self._bytes = [], 0
-
-
 class Entry:
     """One shard's share of a commit.
 
@@ -80,8 +57,8 @@ class Entry:
 
     def __init__(self, shard: ShardParts) -> None:
         self.shard = shard
-        self.sealed = _Payload()
-        self.unsealed: _Payload | None = None
+        self.sealed = Payload()
+        self.unsealed: Payload | None = None
         self.defines = False
         self.promised = 0
         self.rows: list[Change] = []
@@ -97,7 +74,7 @@ class Entry:
             if not table.is_sealed and sealed is changes:
                 sealed = [change for change in changes if change[0].is_sealed]
                 if unsealed := [change for change in changes if change[0].is_logged and not change[0].is_sealed]:
-                    self.unsealed = self.unsealed or _Payload()
+                    self.unsealed = self.unsealed or Payload()
                     self.unsealed.add(encode_row_changes(unsealed), size)
         self.sealed.add(encode_row_changes(sealed), size)
 
@@ -106,7 +83,7 @@ class Entry:
         if table.is_sealed:
             self.sealed.add(encoded, size)
         elif table.is_logged:
-            self.unsealed = self.unsealed or _Payload()
+            self.unsealed = self.unsealed or Payload()
             self.unsealed.add(encoded, size)
 
     def count(self, table_id: int, next_value: int) -> None:
@@ -199,7 +176,12 @@ class Commit:
         self.entries: dict[ShardParts, Entry] = {}
         self.tables: set[Table] = set()
         shards, is_large = transaction.engine.shards, changes.is_large
-        for chunk in changes.as_stored() if is_large else (changes.tail,) if changes.tail else ():
+        skipped = 0
+        if is_large and (early := changes.take_early()) is not None and (payload := early.finished()) is not None:
+            entry, skipped = self.entry(early.shard), early.chunks
+            entry.sealed, entry.defines = payload, any(table.name == CATALOG for table in early.tables)
+            self.tables |= early.tables
+        for chunk in changes.as_stored(None, skipped) if is_large else (changes.tail,) if changes.tail else ():
             if isinstance(chunk, Encoded):
                 self.tables.add(chunk.table)
                 self.entry(chunk.table.shard).add_encoded(*chunk, changes.size)
