@@ -33,7 +33,6 @@ INLINE_CHARACTERS_MAX: Final = 4_096
 _STATEMENT_CONSTANTS: Final = frozenset({"now", "utc_now", "timestamp"})
 """The session values that are constant for all rows of a statement."""
 _FRAME_CHARACTERS_MAX: Final = 65_536
-_KEPT_BYTES_MAX: Final = 5 << 18  # a little more than a statement of a dump
 
 
 class BulkInsert(NamedTuple):
@@ -92,7 +91,7 @@ def _planned(session: State, library: ModuleType, text: str, head: str, row: str
         return None
     stores = library.Stores(stored.stores, stored.places)
 
-    def parsed(constants: tuple[object, ...] | None) -> Iterator[Piece]:
+    def pieces(constants: tuple[object, ...] | None) -> Iterator[Piece]:
         at = start
         while at >= 0:
             if (reason := session.watch.stop_reason()) is not None:
@@ -105,19 +104,7 @@ def _planned(session: State, library: ModuleType, text: str, head: str, row: str
 
     values = LeftoverValues(session, frame, plan, template.literals, stored.computed)
     has_gaps = bool(stored.computed)
-    # All fields are checked before the first write. A short text is parsed only once, if its rows need nothing else.
-    kept = [list(parsed((None,) * len(stored.places)))] if len(data) <= _KEPT_BYTES_MAX and min(stored.places) >= 0 else []
-
-    def pieces(constants: tuple[object, ...]) -> Iterator[Piece]:
-        return watched(kept.pop()) if kept else parsed(constants)
-
-    def watched(found: list[Piece]) -> Iterator[Piece]:
-        for piece in found:
-            if (reason := session.watch.stop_reason()) is not None:
-                raise reason
-            yield piece
-
-    for _, leftovers in kept[0] if kept else parsed(None):
+    for _, leftovers in pieces(None):
         for left in dict.fromkeys(leftovers):
             values.prepare(left)
             has_gaps = has_gaps or bool(left)
