@@ -16,7 +16,7 @@ is not blocked. Cancelling a task interrupts its statement.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterable, Sequence
 from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanager, nullcontext
 from contextvars import ContextVar
 from datetime import date, datetime
@@ -262,6 +262,11 @@ class Database(_Queries):
 
     async def verify(self, table: str | None = None) -> Rows:
         return await self._worker.run(self._blocking.verify, table)
+
+    async def create_function(
+        self, name: str, function: Callable[..., Any] | None, *, arguments: Sequence[object] | None = None, returns: object = None
+    ) -> None:
+        await self._worker.run(lambda: self._blocking.create_function(name, function, arguments=arguments, returns=returns))
 
     async def connection_options(self) -> dict[str, Any]:
         return await self._worker.run(self._blocking.connection_options)

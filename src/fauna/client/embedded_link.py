@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any, Final, NoReturn
 
 from fauna.client.memory import NAME, is_memory, new_name
+from fauna.client.plain_values import from_arrays
 from fauna.client.sharing import directory as directories
 from fauna.client.sharing.directory import NO_FUNCTIONS, Directory, Place
 from fauna.client.sharing.messages import Options
@@ -197,7 +198,7 @@ class EmbeddedLink:
         """Register a function for all connections of this process to the directory, or remove it if `call` is None."""
         from fauna.parser.ast import call_name
 
-        entry = None if call is None else (declared(name, call, arguments, returns), call)
+        entry = None if call is None else (declared(name, call, arguments, returns), lambda *given: from_arrays(call(*given)))
         self._call("declare", (name, *(entry or (None, None))))
         directory = self._directory
         assert directory is not None
@@ -210,6 +211,8 @@ class EmbeddedLink:
         from fauna.client.sharing.sockets import lasting_address_of
 
         directory, password = self._call("mysql_login")
+        assert self._directory is not None
+        self._directory.keep_owned(self._settings, self._options._replace(pid=os.getpid()), self._timeout_s)
         address = lasting_address_of((Path(directory) if is_memory(self.key) else self.key) / MYSQL_SOCKET)
         database = next(iter(self.run("SELECT DATABASE() LIMIT 1").rows))[0]
         return {"unix_socket": address, "user": "root", "password": password} | ({"database": database} if database else {})

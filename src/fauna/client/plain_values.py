@@ -45,9 +45,11 @@ def plain_value(value: Any, rules: SessionRules) -> Any:
 
 
 def from_arrays(value: Any) -> Any:
-    """Convert a scalar or an array of NumPy or pandas to Python's own types, without importing either."""
+    """Convert a scalar or an array of NumPy, pandas or Polars to Python's own types, without importing them."""
     kind = type(value)
     library = kind.__module__.partition(".")[0]
+    if kind is range or library == "polars" and kind.__name__ == "Series":
+        return list(value)
     if library not in ("numpy", "pandas"):
         return value
     if getattr(value, "ndim", 0):

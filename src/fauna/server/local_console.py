@@ -22,7 +22,6 @@ from fauna.access.server_keys import new_rsa_key
 from fauna.client.embedded_link import open_link
 from fauna.errors import error
 from fauna.link.address import Address
-from fauna.link.exceptions import Error
 from fauna.scheduler.ports import Port
 from fauna.server.joinable import joinable
 from fauna.server.standalone import prepare_process
@@ -47,7 +46,6 @@ from fauna.wire.auth import Authenticator
 from fauna.wire.instance_backend import InstanceBackend
 
 HOST: Final = "127.0.0.1"
-_PING_S: Final = 0.5
 _NAMES: Final = (HOST, "localhost", "::1")
 
 
@@ -95,20 +93,7 @@ async def _serve_instance(instance: Instance, settings: Settings, port: Port, re
 def serve_joined(settings: Settings, port: Port, ready: Callable[[str], None]) -> None:
     """Serve the console of a directory that another process has open, through its MySQL socket."""
     with contextlib.closing(open_link(settings.data, None, settings)) as link:
-        address, stopped = Address(**link.connection_options()), threading.Event()
-
-        def keep_open() -> None:  # takes the directory over when its owner leaves
-            while not stopped.wait(_PING_S):
-                with contextlib.suppress(Error):
-                    link.ping()
-
-        keeper = threading.Thread(target=keep_open, name="fauna-console", daemon=True)
-        keeper.start()
-        try:
-            serve_address(address, settings, port, ready)
-        finally:
-            stopped.set()
-            keeper.join()
+        serve_address(Address(**link.connection_options()), settings, port, ready)
 
 
 def serve_address(address: Address, settings: Settings, port: Port, ready: Callable[[str], None]) -> None:

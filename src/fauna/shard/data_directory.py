@@ -31,6 +31,7 @@ class DataDirectory:
         must_hold_no_other_database(self.path)
         must_not_be_restoring(self.path)
         self._descriptor = _lock(self.path)
+        self._names = os.fstat(self._descriptor).st_nlink  # some file systems always report 0
         _open.add(self)
         with contextlib.suppress(OSError):  # disk full: the lock is held, only the pid is missing
             os.ftruncate(self._descriptor, os.pwrite(self._descriptor, str(os.getpid()).encode("ascii"), 0))
@@ -50,6 +51,11 @@ class DataDirectory:
         while self.shard_file(number).exists():
             number += 1
         return number
+
+    @property
+    def is_deleted(self) -> bool:
+        """Whether the directory has been deleted while it was open, so that its path may name another."""
+        return self._descriptor >= 0 and self._names > 0 and not os.fstat(self._descriptor).st_nlink
 
     def close(self) -> None:
         """Let others open the directory.  Idempotent."""

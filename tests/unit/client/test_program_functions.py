@@ -101,3 +101,12 @@ def test_all_connections_have_it_until_it_is_taken_away() -> None:
         two.create_function("answer", None)
         with pytest.raises(fauna.Error, match="does not exist"):
             one.query("SELECT answer()")
+
+
+def test_a_function_that_queries_and_returns_numpy_values(tmp_path):
+    numpy = pytest.importorskip("numpy")
+    with database.connect(path=tmp_path, database="d") as db, database.connect(path=tmp_path) as other:
+        db.execute("CREATE TABLE u SELECT seq AS n FROM seq_1_to_3")
+        db.create_function("f", lambda: numpy.int64(other.query("SELECT 1").scalar()), returns=int)
+        assert db.execute("UPDATE u SET n = n + f() WHERE n IN %s", (range(1, 4),)) == 3
+        assert db.query("SELECT n FROM u") == [(2,), (3,), (4,)]

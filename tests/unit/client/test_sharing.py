@@ -7,6 +7,7 @@ import enum
 import os
 import pickle
 import random
+import shutil
 import signal
 import socket
 import stat
@@ -196,6 +197,34 @@ def test_kill_releases_the_locks_of_a_joined_connection(owner, db):
     owner.run(f"db.execute('KILL {db.query('SELECT CONNECTION_ID()').scalar()}'); db.execute('INSERT INTO t VALUES (1, 2)')")
     with fails(1927):
         db.execute("COMMIT")
+
+
+def test_the_statement_of_a_killed_process_is_stopped(db, path):
+    db.execute("INSERT INTO t VALUES (1, 0)")
+    with Program(path) as other:
+        other.begin("db.execute('UPDATE t SET n = 1 + SLEEP(600)')")
+        until(lambda: db.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE info LIKE 'UPDATE%'"))
+    until(lambda: not db.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE info LIKE 'UPDATE%'"))
+    assert db.query("SELECT n FROM t FOR UPDATE").scalar() == 0
+
+
+def test_a_deleted_directory_takes_no_commits_and_can_be_made_again(owner, db, path):
+    shutil.rmtree(path)
+    time.sleep(0.01)
+    with fails(1180, "was deleted"):
+        db.execute("INSERT INTO t (n) VALUES (1)")
+    with Program(path) as fresh:
+        fresh.run("db.execute('CREATE TABLE t SELECT 2 AS n')")
+        assert owner.run(f"database.connect(path={str(path)!r}).query('SELECT n FROM d.t').scalar()") == 2
+        assert {"commits.log", "owner.sock", "shard-0.db-wal"} <= {each.name for each in path.iterdir()}
+    assert db.query("SELECT n FROM t") == [(2,)]
+
+
+def test_the_mysql_socket_outlives_the_owner(owner, db, path):
+    options = db.connection_options()
+    owner.exit()
+    until(lambda: owner_of(path) == os.getpid() and (path / "owner.sock").exists())
+    pymysql.connect(**options).close()
 
 
 def test_a_suspended_owner_is_reported(owner, path):

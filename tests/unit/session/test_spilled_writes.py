@@ -212,7 +212,7 @@ def test_changes_that_were_hashed_ahead_and_then_undone_are_not_sealed(seed, mon
             else:
                 kept += rows
         script(session, "COMMIT")
-        assert answer(session, "SELECT COUNT(*) FROM fauna.changes WHERE `table` = 't' AND op = 'INSERT'") == answer(
+        assert answer(session, "SELECT COUNT(*) FROM fauna.changes WHERE `table` = 't' AND op = 'c'") == answer(
             session, f"SELECT {kept}"
         )
         assert_intact(session)

@@ -7,6 +7,7 @@ import datetime
 import decimal
 import io
 import pickle
+import select
 import socket
 import struct
 from collections.abc import Callable
@@ -115,6 +116,13 @@ class Channel:
     def _shut_down(self, how: int) -> None:
         with contextlib.suppress(OSError):
             self._socket.shutdown(how)
+
+    def has_hung_up(self) -> bool:
+        """Return whether the peer has closed the connection, without reading from it."""
+        waiting = select.poll()
+        with contextlib.suppress(ValueError):  # closed here
+            waiting.register(self._socket, select.POLLHUP)
+        return bool(waiting.poll(0))
 
     @property
     def is_closed(self) -> bool:

@@ -18,7 +18,8 @@ from fauna.client.sharing.moves import Moved, Remains
 from fauna.client.sharing.turns import attempts, in_use, turn
 from fauna.deferred import importing
 from fauna.directories import OWNER_SOCKET
-from fauna.errors import InUse, StartError
+from fauna.directories.occupied import holds_database
+from fauna.errors import FaunaError, InUse, StartError
 from fauna.link.declarations import Declaration
 from fauna.link.interface import Answer
 from fauna.settings import Settings
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
 
 _LOG: Final = logging.getLogger("fauna")
 _LINGER_S: Final = 1.0
+_KEEP_S: Final = 0.25
 _FILE_BATCH_BYTES: Final = 1 << 16
 
 Functions = Mapping[str, tuple[Declaration, Callable[..., Any]]]
@@ -64,11 +66,14 @@ class Directory:
         self._is_opening = self._has_joined = False
         self._leaver: threading.Thread | None = None  # hands over once `_leaves_s` has come
         self._leaves_s = 0.0
+        self._keeper: threading.Thread | None = None
 
     # ── finding the owner ──
 
     def place(self, settings: Settings, options: Options, remains: Remains | None, timeout_s: float) -> Place:
         """Open a session, or continue one, in the directory's owner. Become the owner if there is none."""
+        if (owner := self._owner) is not None and owner.instance.storage.directory.is_deleted:
+            self._close(owner)
         for deadline_s in attempts(timeout_s):
             try:
                 with self._lock:
@@ -98,7 +103,7 @@ class Directory:
                     undo.pop_all()
                 self._has_joined = True
                 return joined
-        if remains is not None and not (path / "shard-0.db").exists():
+        if remains is not None and not holds_database(path):
             raise StartError(f"'{path}' no longer holds a database")
         with turn(path):
             if path in _inherited:
@@ -132,6 +137,27 @@ class Directory:
         except BaseException:
             memory.remove()
             raise
+
+    def keep_owned(self, settings: Settings, options: Options, timeout_s: float) -> None:
+        """From now on take over as soon as the owner has gone, for the clients of the MySQL socket, who cannot."""
+        from fauna.client.sharing.joined import greet
+
+        def keep() -> None:
+            while self._connections and not _exiting.is_set():
+                with contextlib.suppress(FaunaError, OSError):
+                    if self._owner is None and (found := greet(self.path, time.monotonic())) is not None:
+                        found[0].close()
+                    elif self._owner is None and holds_database(self.path):
+                        directory = acquire(self.path)
+                        try:
+                            directory.place(settings, options._replace(database=None), None, timeout_s).close()
+                        finally:
+                            directory.release()
+                time.sleep(_KEEP_S)
+
+        with _registry:
+            if not is_memory(self.path) and (self._keeper is None or not self._keeper.is_alive()):
+                self._keeper = _started(keep)
 
     # ── leaving ──
 
@@ -201,7 +227,8 @@ class Directory:
             return not owner.is_unused
 
         try:
-            owner.drain(is_wanted, IDLE_S)
+            with contextlib.suppress(KeyboardInterrupt):
+                owner.drain(is_wanted, IDLE_S)
         finally:
             self._close(owner)
 

@@ -34,6 +34,7 @@ _LOG: Final = logging.getLogger("fauna")
 IDLE_S: Final = 10.0
 """How long an owner that must leave waits for a transaction that does nothing."""
 _SWITCH_S: Final = 0.0005  # by default, a busy thread of the program would delay each step of a statement by 5 ms
+_WATCH_MS: Final = 500
 _CONNECTION_IDS: Final = itertools.count(1)
 
 
@@ -72,6 +73,7 @@ class Owner:
         self._listening = contextlib.ExitStack()
         self._acceptor: threading.Thread | None = None
         self._leaving = threading.Lock()
+        self._watch_due_s = 0.0
 
     # ── sessions ──
 
@@ -117,7 +119,7 @@ class Owner:
                 return
             listeners = []
             for name in (MYSQL_SOCKET, OWNER_SOCKET):
-                undo.callback(_remove, self.path / name)
+                undo.callback(self._remove, name)
                 listeners.append(undo.enter_context(sockets.listen(self.path / name)))
             stop, stopped = map(undo.enter_context, map(sockets.not_inherited, socket.socketpair()))
             acceptor = threading.Thread(target=self._accept, args=(*listeners, stopped), name="fauna-owner", daemon=True)
@@ -126,11 +128,19 @@ class Owner:
             undo.callback(stop.shutdown, socket.SHUT_RDWR)
             self._acceptor, self._listening = acceptor, undo.pop_all()
 
+    def _remove(self, name: str) -> None:
+        with contextlib.suppress(OSError):
+            if not self.instance.storage.directory.is_deleted:
+                (self.path / name).unlink()
+
     def _accept(self, mysql: socket.socket, joining: socket.socket, stopped: socket.socket) -> None:
         waiting = select.poll()
         for each in (mysql, joining, stopped):
             waiting.register(each, select.POLLIN)
-        while stopped.fileno() not in (ready := dict(waiting.poll())):
+        while stopped.fileno() not in (ready := dict(waiting.poll(_WATCH_MS if self._served else None))):
+            self._stop_abandoned()
+            if not ready:
+                continue
             sys.setswitchinterval(min(sys.getswitchinterval(), _SWITCH_S))
             try:
                 if mysql.fileno() in ready:
@@ -143,6 +153,13 @@ class Owner:
             except (OSError, RuntimeError) as problem:  # out of files or threads; the clients keep trying
                 _LOG.warning("cannot accept a connection to '%s': %s", self.path, problem)
                 time.sleep(0.1)
+
+    def _stop_abandoned(self) -> None:
+        """Interrupt the statements of processes that have ended."""
+        if time.monotonic() > self._watch_due_s:
+            self._watch_due_s = time.monotonic() + _WATCH_MS / 2000
+            for served in list(self._served):
+                served.stop_if_abandoned()
 
     def _serve(self, sock: socket.socket) -> None:
         from fauna.client.sharing.serving import Served
@@ -206,8 +223,3 @@ def open_owner(path: Path, settings: Settings, step_down: Callable[[float], None
     instance = Instance.open(path, settings)
     EventScheduler(instance)
     return Owner(instance, step_down)
-
-
-def _remove(path: Path) -> None:
-    with contextlib.suppress(OSError):
-        path.unlink()

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from fauna.client.sharing import key_proofs
 from fauna.client.sharing.channel import Channel
+from fauna.client.sharing.gate import Work
 from fauna.client.sharing.messages import (
     CALLBACK,
     FAREWELL,
@@ -73,6 +74,10 @@ class Served:
 
     def dismiss(self) -> None:
         self._channel.stop_reading()
+
+    def stop_if_abandoned(self) -> None:
+        if self._seat is not None and self._seat.work() is Work.CALL and self._channel.has_hung_up():
+            self._seat.interrupt()
 
     def abort(self) -> None:
         self._channel.stop()

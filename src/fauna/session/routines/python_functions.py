@@ -11,6 +11,7 @@ from fauna.ddl.planned import Notes
 from fauna.errors import FaunaError, SqlError, error
 from fauna.link.declarations import Declaration, DeclaredType, as_returned
 from fauna.parser import parse_type
+from fauna.plan.context import current, using
 from fauna.plan.program_functions import ProgramFunction
 from fauna.session.ddl.ddl_context import ddl_context
 from fauna.sql.bind.expressions.functions import is_built_in
@@ -75,7 +76,8 @@ def value_of(function: ProgramFunction, given: Sequence[tuple[SqlType, Stored]])
             value, source = value if convert is None else convert(value), wanted
         values.append(None if value is None else to_python(source)(value))
     try:
-        result = as_returned(function.call(*values))
+        with using(current()):  # the function may run statements on another connection
+            result = as_returned(function.call(*values))
     except FaunaError:
         raise
     except Exception as problem:

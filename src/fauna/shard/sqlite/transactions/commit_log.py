@@ -89,6 +89,7 @@ class CommitLog:
         self._path = directory / COMMIT_LOG
         is_new = not to_read and not self._path.exists()
         self.descriptor = os.open(self._path, os.O_CLOEXEC | (os.O_RDONLY if to_read else os.O_RDWR | os.O_CREAT), 0o600)
+        self._names = os.fstat(self.descriptor).st_nlink  # some file systems always report 0
         if is_new:
             sync_directory(directory)
         key = keyring.key_of(self._path)
@@ -214,10 +215,15 @@ class CommitLog:
             os.ftruncate(self.descriptor, _KEPT_BYTES)
             self._allocated = _KEPT_BYTES
 
+    @property
+    def is_deleted(self) -> bool:
+        return self._names > 0 and not os.fstat(self.descriptor).st_nlink
+
     def close(self, *, is_needed: bool = True) -> None:
         """Close the log, and remove it unless it `is_needed`."""
+        is_ours = not self.is_deleted  # the name may by now be that of another database's log
         os.close(self.descriptor)
-        if not is_needed:
+        if is_ours and not is_needed:
             self._path.unlink(missing_ok=True)
 
 

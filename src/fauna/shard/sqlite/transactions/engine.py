@@ -16,9 +16,11 @@ import threading
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from contextlib import suppress
+from errno import ENOENT
 from functools import partial
 from itertools import chain, count
 from pathlib import Path
+from time import monotonic
 from typing import TYPE_CHECKING, Any, Final
 
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
@@ -57,6 +59,7 @@ _ROOM_SPARE: Final = 256 << 10
 _ALLOCATED_MAX: Final = 8 << 20  # in each WAL; any more is only checked to be free
 
 References = Callable[[str], tuple[Sequence[Reference], Sequence[Reference]]]
+_PRESENCE_S: Final = 0.002  # between checks that the log still has a name
 
 
 class Engine:
@@ -101,6 +104,7 @@ class Engine:
         self._pending: deque[Commit] = deque()  # logged, but not visible
         self._deferred: deque[Callable[[], bool]] = deque()  # each returns False if it cannot be done yet
         self._packer = Packer()
+        self._presence_due_s = 0.0
         self._names = map(f"fauna-{os.urandom(8).hex()}-{{}}".format, count(1))
         self._room = self._reserved = 0  # the disk's free bytes at the last look, and those promised to commits since
         self._has_work, self._is_urgent = threading.Event(), threading.Event()
@@ -227,6 +231,8 @@ class Engine:
                 shard.before_commit()
             if self.group.syncs.problem or self._is_closed:
                 self.check_writable()
+            if (now_s := monotonic()) > self._presence_due_s:
+                self._must_be_present(now_s)
             self._reserve(commit)
             for (shard, table_id), next_value in transaction.counters.items():
                 entries[shard].count(table_id, next_value)
@@ -268,6 +274,12 @@ class Engine:
         for entry in sealed:
             entry.seal(stamp, self._packer)
         return stamp.gtrid or f"{entry.shard.number}:{entry.rows[-1][1]}"
+
+    def _must_be_present(self, now_s: float) -> None:
+        """Refuse commits once the directory has been deleted: open files would still take them, and nobody could read them."""
+        if self.log.is_deleted:
+            raise error("ERROR_DURING_COMMIT", f"{ENOENT}; the data directory '{self.directory}' or its commit log was deleted")
+        self._presence_due_s = now_s + _PRESENCE_S
 
     def _reserve(self, commit: Commit) -> None:
         """Take the room to apply a commit, or raise error 1021, so that it is the commit that fails on a full disk."""
