@@ -9,7 +9,7 @@ import weakref
 from pathlib import Path
 from typing import Final
 
-from fauna.directories import LOCK_FILE, remove_database, spill, sync_directory
+from fauna.directories import LOCK_FILE, is_displaced, remove_database, spill, sync_directory
 from fauna.directories.occupied import must_hold_no_other_database
 from fauna.directories.staging import must_not_be_restoring
 from fauna.encryption import keyring
@@ -31,7 +31,7 @@ class DataDirectory:
         must_hold_no_other_database(self.path)
         must_not_be_restoring(self.path)
         self._descriptor = _lock(self.path)
-        self._names = os.fstat(self._descriptor).st_nlink  # some file systems always report 0
+        self._opened = os.stat(self.path / LOCK_FILE)
         _open.add(self)
         with contextlib.suppress(OSError):  # disk full: the lock is held, only the pid is missing
             os.ftruncate(self._descriptor, os.pwrite(self._descriptor, str(os.getpid()).encode("ascii"), 0))
@@ -53,9 +53,9 @@ class DataDirectory:
         return number
 
     @property
-    def is_deleted(self) -> bool:
-        """Whether the directory has been deleted while it was open, so that its path may name another."""
-        return self._descriptor >= 0 and self._names > 0 and not os.fstat(self._descriptor).st_nlink
+    def is_displaced(self) -> bool:
+        """Whether the directory has been deleted or moved while it was open, so that its path may name another."""
+        return is_displaced(self.path / LOCK_FILE, self._opened)
 
     def close(self) -> None:
         """Let others open the directory.  Idempotent."""

@@ -208,8 +208,9 @@ def test_the_statement_of_a_killed_process_is_stopped(db, path):
     assert db.query("SELECT n FROM t FOR UPDATE").scalar() == 0
 
 
-def test_a_deleted_directory_takes_no_commits_and_can_be_made_again(owner, db, path):
-    shutil.rmtree(path)
+@pytest.mark.parametrize("remove", [shutil.rmtree, lambda path: path.rename(path.with_name("old"))])
+def test_a_deleted_directory_takes_no_commits_and_can_be_made_again(owner, db, path, remove):
+    remove(path)
     time.sleep(0.01)
     with fails(1180, "was deleted"):
         db.execute("INSERT INTO t (n) VALUES (1)")
@@ -217,7 +218,8 @@ def test_a_deleted_directory_takes_no_commits_and_can_be_made_again(owner, db, p
         fresh.run("db.execute('CREATE TABLE t SELECT 2 AS n')")
         assert owner.run(f"database.connect(path={str(path)!r}).query('SELECT n FROM d.t').scalar()") == 2
         assert {"commits.log", "owner.sock", "shard-0.db-wal"} <= {each.name for each in path.iterdir()}
-    assert db.query("SELECT n FROM t") == [(2,)]
+        fresh.run("db.execute('INSERT INTO t VALUES (3)')")
+    assert db.query("SELECT n FROM t") == [(2,), (3,)]
 
 
 def test_the_mysql_socket_outlives_the_owner(owner, db, path):

@@ -72,7 +72,7 @@ class Directory:
 
     def place(self, settings: Settings, options: Options, remains: Remains | None, timeout_s: float) -> Place:
         """Open a session, or continue one, in the directory's owner. Become the owner if there is none."""
-        if (owner := self._owner) is not None and owner.instance.storage.directory.is_deleted:
+        if (owner := self._owner) is not None and owner.instance.storage.directory.is_displaced:
             self._close(owner)
         for deadline_s in attempts(timeout_s):
             try:
@@ -222,7 +222,7 @@ class Directory:
 
         def is_wanted() -> bool:
             if warns_s and time.monotonic() > warns_s[0]:
-                _LOG.warning("waiting for other processes to finish their work in '%s'; Ctrl-C rolls it back", self.path)
+                _LOG.warning("waiting for other processes to finish their work in '%s'", self.path)
                 warns_s.clear()
             return not owner.is_unused
 

@@ -130,7 +130,7 @@ class Owner:
 
     def _remove(self, name: str) -> None:
         with contextlib.suppress(OSError):
-            if not self.instance.storage.directory.is_deleted:
+            if not self.instance.storage.directory.is_displaced:
                 (self.path / name).unlink()
 
     def _accept(self, mysql: socket.socket, joining: socket.socket, stopped: socket.socket) -> None:

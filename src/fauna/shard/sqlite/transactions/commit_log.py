@@ -26,7 +26,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 from zlib import crc32
 
-from fauna.directories import sync_directory
+from fauna.directories import is_displaced, sync_directory
 from fauna.encryption import keyring
 from fauna.errors import StartError, error
 from fauna.shard.data_directory import COMMIT_LOG
@@ -89,7 +89,7 @@ class CommitLog:
         self._path = directory / COMMIT_LOG
         is_new = not to_read and not self._path.exists()
         self.descriptor = os.open(self._path, os.O_CLOEXEC | (os.O_RDONLY if to_read else os.O_RDWR | os.O_CREAT), 0o600)
-        self._names = os.fstat(self.descriptor).st_nlink  # some file systems always report 0
+        self._opened = os.stat(self._path)
         if is_new:
             sync_directory(directory)
         key = keyring.key_of(self._path)
@@ -216,12 +216,12 @@ class CommitLog:
             self._allocated = _KEPT_BYTES
 
     @property
-    def is_deleted(self) -> bool:
-        return self._names > 0 and not os.fstat(self.descriptor).st_nlink
+    def is_displaced(self) -> bool:
+        return is_displaced(self._path, self._opened)
 
     def close(self, *, is_needed: bool = True) -> None:
         """Close the log, and remove it unless it `is_needed`."""
-        is_ours = not self.is_deleted  # the name may by now be that of another database's log
+        is_ours = not self.is_displaced  # the name may by now be that of another database's log
         os.close(self.descriptor)
         if is_ours and not is_needed:
             self._path.unlink(missing_ok=True)

@@ -59,7 +59,7 @@ _ROOM_SPARE: Final = 256 << 10
 _ALLOCATED_MAX: Final = 8 << 20  # in each WAL; any more is only checked to be free
 
 References = Callable[[str], tuple[Sequence[Reference], Sequence[Reference]]]
-_PRESENCE_S: Final = 0.002  # between checks that the log still has a name
+_PRESENCE_S: Final = 0.002  # between checks that the log is still in its place
 
 
 class Engine:
@@ -276,9 +276,10 @@ class Engine:
         return stamp.gtrid or f"{entry.shard.number}:{entry.rows[-1][1]}"
 
     def _must_be_present(self, now_s: float) -> None:
-        """Refuse commits once the directory has been deleted: open files would still take them, and nobody could read them."""
-        if self.log.is_deleted:
-            raise error("ERROR_DURING_COMMIT", f"{ENOENT}; the data directory '{self.directory}' or its commit log was deleted")
+        """Refuse commits once the directory is gone: its open files would take them, but nobody would find them."""
+        if self.log.is_displaced:
+            problem = f"the data directory '{self.directory}' was deleted or moved while it was open; connect again"
+            raise error("ERROR_DURING_COMMIT", f"{ENOENT}; {problem}")
         self._presence_due_s = now_s + _PRESENCE_S
 
     def _reserve(self, commit: Commit) -> None:
