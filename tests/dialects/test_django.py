@@ -129,3 +129,24 @@ def test_session_settings_and_retry(run: Run) -> None:
     """A datetime goes to the zone in which Django stores its own, whatever the session's is."""
     told = run("manage.py", "shell", "-c", SETTINGS_AND_RETRY)
     assert "[0, 5] (6, '+09:00', 2, '2024-01-01 02:00:00')" in told.stdout, told.stderr[-3000:]
+
+
+BULK_CREATE = r"""
+from django.db import connection
+values = ["it's \\", "%s ?", "é\0", b"\xff'", None, -1.5, 7]
+with connection.cursor() as cursor:
+    cursor.execute("CREATE TABLE many (id INT AUTO_INCREMENT PRIMARY KEY, v BLOB)")
+    for mode in ("", "NO_BACKSLASH_ESCAPES"):
+        cursor.execute("SET sql_mode = %s", [mode])
+        for given in (values, values * 20):
+            cursor.execute("INSERT INTO `many` (`v`) VALUES " + ", ".join(["(%s)"] * len(given)), given)
+    cursor.execute("SELECT v FROM many ORDER BY id")
+    rows = cursor.fetchall()
+print(rows == rows[:7] * 42)
+"""
+
+
+@embedded
+def test_an_insert_of_many_values_stores_what_one_of_few_does(run: Run) -> None:
+    told = run("manage.py", "shell", "-c", BULK_CREATE)
+    assert "True" in told.stdout, told.stderr[-3000:]

@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Sequence
 from datetime import datetime, timedelta, tzinfo
 from typing import Any, Final
 
 from pymysql import converters  # type: ignore[import-untyped]
 
+from fauna.client import literals
 from fauna.client.dbapi import Connection, Cursor
 from fauna.client.queries import Query
+from fauna.client.session_rules import SessionRules
 from fauna.link.interface import Answer
 
 _TIME: Final = 11
+_MANY_VALUES: Final = 50
+_TEXT_CHARACTERS_MAX: Final = 8 << 20  # far below max_allowed_packet
+_PLAIN_INSERT: Final = re.compile(r"INSERT (?:[\w ,.=()]++|`[^`%]*+`|%s)*+", re.ASCII)
 _DAY: Final = timedelta(days=1)
 
 
@@ -26,6 +33,11 @@ class DjangoCursor(Cursor):
 
     def execute(self, operation: Query, parameters: Any = None) -> Cursor:
         self._last = operation, parameters
+        if isinstance(parameters, (tuple, list)) and len(parameters) >= _MANY_VALUES and _is_plain_insert(operation, parameters):
+            rules = SessionRules(self._free_link(), self._zone)
+            text = str(operation) % tuple([literals.literal(value, rules) for value in parameters])
+            if len(text) <= _TEXT_CHARACTERS_MAX:
+                return super().execute(text)
         return super().execute(operation, parameters)
 
     def _take(self, answer: Answer) -> None:
@@ -49,6 +61,14 @@ class DjangoCursor(Cursor):
         if isinstance(parameters, dict):
             return sql % {name: literal(value) for name, value in parameters.items()}
         return sql % tuple([literal(value) for value in parameters])
+
+
+def _is_plain_insert(sql: Query, values: Sequence[Any]) -> bool:
+    """Return whether a statement is an INSERT like that of `bulk_create`, in which each `%s` is surely a placeholder.
+
+    With literals, as mysqlclient would send it, it takes the engine's bulk path; with parameters, each value is planned.
+    """
+    return isinstance(sql, str) and _PLAIN_INSERT.fullmatch(sql) is not None and sql.count("%") == len(values)
 
 
 def literal(value: Any) -> str:
