@@ -4,16 +4,21 @@ from __future__ import annotations
 
 import subprocess
 import sys
+from bisect import bisect_right
 from pathlib import Path
 
 import pytest
 
-from fauna.metrics.latency import BUCKETS, bucket_of
+from fauna.metrics.latency import BUCKETS, start_of
 from fauna.web.series import SAMPLES_MAX, Reading, Series
 from tests.api.client import Client
 from tests.api.million_rows import read_a_million_rows
 from tests.harness import Server, faunadb
 from tests.harness.monitoring import scrape
+
+
+def bucket_of(duration_us):
+    return bisect_right(range(BUCKETS), duration_us, key=start_of) - 1
 
 
 @pytest.mark.long

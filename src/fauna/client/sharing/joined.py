@@ -26,7 +26,7 @@ from fauna.client.sharing.messages import (
 )
 from fauna.client.sharing.moves import IMMOVABLE, IN_TRANSACTION, Moved, Remains, after_stream_lost
 from fauna.directories import OWNER_SOCKET
-from fauna.errors import InUse, SqlError, StartError
+from fauna.errors import SqlError, StartError
 from fauna.link.declarations import Declaration, as_returned
 from fauna.link.exceptions import Error, InterfaceError, error_of
 from fauna.link.interface import Answer, Column, Guard, Shape

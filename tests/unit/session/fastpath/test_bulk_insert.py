@@ -111,7 +111,9 @@ def statement(chosen: random.Random) -> str:
     return f"INSERT INTO t ({', '.join(names)}) VALUES {space.join(lines)}".ljust(1200)
 
 
-@pytest.mark.parametrize("mode", ["", "STRICT_TRANS_TABLES,NO_ZERO_DATE", "NO_BACKSLASH_ESCAPES,ANSI_QUOTES,TIME_ROUND_FRACTIONAL"])
+@pytest.mark.parametrize(
+    "mode", ["", "STRICT_TRANS_TABLES,NO_ZERO_DATE", "NO_BACKSLASH_ESCAPES,ANSI_QUOTES,TIME_ROUND_FRACTIONAL"]
+)
 def test_same_as_in_python(session: Session, plain: list[int], mode: str) -> None:
     chosen = random.Random(mode)
     columns = ", ".join(f"{name} {declared}" for name, (declared, _) in COLUMNS.items())
