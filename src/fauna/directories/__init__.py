@@ -42,13 +42,3 @@ def remove_database(path: Path) -> None:
     """Remove an SQLite file and its WAL files, if they exist. The file must not be open."""
     for each in (path, Path(f"{path}-wal"), Path(f"{path}-shm")):
         each.unlink(missing_ok=True)
-
-
-def is_displaced(path: Path, opened: os.stat_result) -> bool:
-    """Return whether the file that was opened as `path` has since been deleted, moved or replaced."""
-    try:
-        return not os.path.samestat(os.stat(path), opened)
-    except FileNotFoundError, NotADirectoryError:
-        return True
-    except OSError:
-        return False

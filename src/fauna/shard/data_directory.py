@@ -9,7 +9,7 @@ import weakref
 from pathlib import Path
 from typing import Final
 
-from fauna.directories import LOCK_FILE, is_displaced, remove_database, spill, sync_directory
+from fauna.directories import LOCK_FILE, displacement, remove_database, spill, sync_directory
 from fauna.directories.occupied import must_hold_no_other_database
 from fauna.directories.staging import must_not_be_restoring
 from fauna.encryption import keyring
@@ -31,7 +31,8 @@ class DataDirectory:
         must_hold_no_other_database(self.path)
         must_not_be_restoring(self.path)
         self._descriptor = _lock(self.path)
-        self._opened = os.stat(self.path / LOCK_FILE)
+        self._placed = displacement.Placed(self.path / LOCK_FILE)
+        displacement.OPEN.add(self._placed)
         _open.add(self)
         with contextlib.suppress(OSError):  # disk full: the lock is held, only the pid is missing
             os.ftruncate(self._descriptor, os.pwrite(self._descriptor, str(os.getpid()).encode("ascii"), 0))
@@ -55,7 +56,7 @@ class DataDirectory:
     @property
     def is_displaced(self) -> bool:
         """Whether the directory has been deleted or moved while it was open, so that its path may name another."""
-        return is_displaced(self.path / LOCK_FILE, self._opened)
+        return self._placed.is_displaced
 
     def close(self) -> None:
         """Let others open the directory.  Idempotent."""
@@ -66,6 +67,7 @@ class DataDirectory:
 
     def _drop_lock(self) -> None:
         _open.discard(self)
+        displacement.OPEN.discard(self._placed)
         descriptor, self._descriptor = self._descriptor, -1
         os.close(descriptor)
 

@@ -11,6 +11,7 @@ from urllib.parse import quote
 
 import apsw
 
+from fauna.directories.displacement import must_be_in_place
 from fauna.encryption import keyring
 from fauna.shard import sealed_images
 
@@ -31,6 +32,7 @@ def connect(path: Path | str, *, flags: int = WRITING, options: str = "", statem
 
     `options` are URI parameters such as `mode=ro`; `statements` is the size of the statement cache.
     """
+    must_be_in_place(path)
     name = f"file:{quote(str(path))}?{options}" if options else str(path)
     flags |= apsw.SQLITE_OPEN_URI
     if sealed_images.is_image(path):
@@ -44,6 +46,7 @@ def connect(path: Path | str, *, flags: int = WRITING, options: str = "", statem
 
 def connect_to_view(path: Path, vfs: str, *, statements: int) -> apsw.Connection:
     """Open a private view of a file in WAL mode. `vfs` is that of `native/private_view.c`."""
+    must_be_in_place(path)
     if _VFS in apsw.vfs_names():
         vfs = _VFS.replace("unix", vfs)  # the cipher wraps any VFS under this name
     name, flags = f"file:{quote(str(path))}?private_view=1", apsw.SQLITE_OPEN_READWRITE | apsw.SQLITE_OPEN_URI

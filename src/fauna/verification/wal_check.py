@@ -35,6 +35,8 @@ def _problems(file: BinaryIO) -> Iterator[str]:
     header = file.read(_HEADER.size)
     if len(header) < _HEADER.size:
         return
+    if not any(header) and not any(part.strip(b"\0") for part in iter(lambda: file.read(1 << 20), b"")):
+        return  # only the room for the first commit
     magic, version, page_size, _, salt_1, salt_2, sum_1, sum_2 = _HEADER.unpack(header)
     order = ">" if magic & 1 else "<"
     if magic & ~1 != _MAGIC or version != _FORMAT or checksum(header[:24], (0, 0), order) != (sum_1, sum_2):

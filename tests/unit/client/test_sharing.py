@@ -216,6 +216,9 @@ def test_a_deleted_directory_takes_no_commits_and_can_be_made_again(owner, db, p
         db.execute("INSERT INTO t (n) VALUES (1)")
     with Program(path) as fresh:
         fresh.run("db.execute('CREATE TABLE t SELECT 2 AS n')")
+        with fails(1180, "was deleted"):
+            db.query("SELECT * FROM t FOR SYSTEM_TIME ALL")
+        assert not list(path.glob("*.history.db"))
         assert owner.run(f"database.connect(path={str(path)!r}).query('SELECT n FROM d.t').scalar()") == 2
         assert {"commits.log", "owner.sock", "shard-0.db-wal"} <= {each.name for each in path.iterdir()}
         fresh.run("db.execute('INSERT INTO t VALUES (3)')")
@@ -415,6 +418,13 @@ def test_writers_through_many_owners(path, tmp_path, end, allowed):
         assert db.query("SELECT n FROM t").scalar() == sum(n % 2 for _, n in stored)
     assert {-n for _, n in told if n < 0} <= allowed
     assert len(set(stored)) == len(stored) and {each for each in told if each[1] > 0} <= set(stored)
+    command("verify", "--data", path, "--processes", "1")
+
+
+def test_verify_is_clean_after_a_kill_that_follows_the_first_commit(owner, path):
+    owner.exit()
+    with Program(path) as program:
+        program.run("db.execute('INSERT INTO t (n) VALUES (1)')")
     command("verify", "--data", path, "--processes", "1")
 
 

@@ -9,6 +9,7 @@ from typing import Final
 import apsw
 
 from fauna.directories import remove_database
+from fauna.directories.displacement import must_be_in_place
 from fauna.operating_system import SQLITE_FULL_SYNC
 from fauna.shard.full_disk import means_full
 from fauna.shard.sqlite.connection import Configure
@@ -68,6 +69,7 @@ def _make(path: Path) -> None:
     Until the file is in WAL mode, a verification that reads it from another process would block writers.
     """
     new = path.with_name(f"{path.name}.new")
+    must_be_in_place(path)
     remove_database(new)
     with closing(connect(new)) as connection:
         _create(connection)

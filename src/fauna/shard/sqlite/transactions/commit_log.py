@@ -26,7 +26,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 from zlib import crc32
 
-from fauna.directories import is_displaced, sync_directory
+from fauna.directories import sync_directory
+from fauna.directories.displacement import Placed
 from fauna.encryption import keyring
 from fauna.errors import StartError, error
 from fauna.shard.data_directory import COMMIT_LOG
@@ -89,7 +90,7 @@ class CommitLog:
         self._path = directory / COMMIT_LOG
         is_new = not to_read and not self._path.exists()
         self.descriptor = os.open(self._path, os.O_CLOEXEC | (os.O_RDONLY if to_read else os.O_RDWR | os.O_CREAT), 0o600)
-        self._opened = os.stat(self._path)
+        self._placed = Placed(self._path)
         if is_new:
             sync_directory(directory)
         key = keyring.key_of(self._path)
@@ -217,7 +218,7 @@ class CommitLog:
 
     @property
     def is_displaced(self) -> bool:
-        return is_displaced(self._path, self._opened)
+        return self._placed.is_displaced
 
     def close(self, *, is_needed: bool = True) -> None:
         """Close the log, and remove it unless it `is_needed`."""

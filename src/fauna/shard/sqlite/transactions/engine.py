@@ -16,7 +16,6 @@ import threading
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from contextlib import suppress
-from errno import ENOENT
 from functools import partial
 from itertools import chain, count
 from pathlib import Path
@@ -26,6 +25,7 @@ from typing import TYPE_CHECKING, Any, Final
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.chain.packing import Packer
 from fauna.clock import HybridClock
+from fauna.directories.displacement import displaced
 from fauna.errors import FaunaError, error
 from fauna.shard.commit_gate import CommitGate
 from fauna.shard.interrupt import Watch
@@ -278,8 +278,7 @@ class Engine:
     def _must_be_present(self, now_s: float) -> None:
         """Refuse commits once the directory is gone: its open files would take them, but nobody would find them."""
         if self.log.is_displaced:
-            problem = f"the data directory '{self.directory}' was deleted or moved while it was open; connect again"
-            raise error("ERROR_DURING_COMMIT", f"{ENOENT}; {problem}")
+            raise displaced(self.directory)
         self._presence_due_s = now_s + _PRESENCE_S
 
     def _reserve(self, commit: Commit) -> None:
