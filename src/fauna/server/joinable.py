@@ -22,6 +22,7 @@ def joinable(instance: Instance, grace_s: float = IDLE_S) -> Iterator[None]:
     try:
         yield
         deadline_s = time.monotonic() + grace_s
-        owner.drain(lambda: not owner.is_unused and time.monotonic() < deadline_s, IDLE_S)
+        if not owner.shut_if_unused():
+            owner.drain(lambda: time.monotonic() < deadline_s, IDLE_S)
     finally:
         owner.dismiss()

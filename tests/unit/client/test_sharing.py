@@ -365,7 +365,7 @@ def test_a_stream_does_not_end_silently_with_its_owner(owner, db):
         ("BEGIN", AUTOCOMMIT, Repeat.PLAINLY), ("BEGIN NOT ATOMIC DELETE FROM t; END", AUTOCOMMIT, 2013),
         ("SET @a = f()", AUTOCOMMIT, Repeat.READ_ONLY), ("SET STATEMENT a = 1 FOR DELETE FROM t", AUTOCOMMIT, 2013),
         ("SET  STATEMENT a = 1 FOR DROP TABLE t", IN_TRANSACTION, 2013), ("/*!50000 DELETE FROM t */", AUTOCOMMIT, 2013),
-        ("SELECT 1", AUTOCOMMIT | IMMOVABLE, 1927),
+        ("SELECT 1", AUTOCOMMIT | IMMOVABLE, 1927), ("CALL fauna.changes(%s, %s, %s, %s)", AUTOCOMMIT, Repeat.PLAINLY),
     ],
 )  # fmt: skip
 def test_a_statement_that_may_have_run(sql, flags, verdict):

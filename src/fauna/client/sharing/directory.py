@@ -172,7 +172,7 @@ class Directory:
             if self._connections:
                 return
             owner, self.functions = self._owner, NO_FUNCTIONS
-            is_shared = self._has_joined if owner is None else not owner.is_unused and self._memory is None
+            is_shared = self._has_joined if owner is None else self._memory is None and not owner.shut_if_unused()
             now_s = time.monotonic()
             linger_s = _LINGER_S if now_s < _left_s.get(self.path, -_LINGER_S) + _LINGER_S else 0.0
             if is_shared:
@@ -224,11 +224,12 @@ class Directory:
             if warns_s and time.monotonic() > warns_s[0]:
                 _LOG.warning("waiting for other processes to finish their work in '%s'", self.path)
                 warns_s.clear()
-            return not owner.is_unused
+            return True
 
         try:
             with contextlib.suppress(KeyboardInterrupt):
-                owner.drain(is_wanted, IDLE_S)
+                if not owner.shut_if_unused():
+                    owner.drain(is_wanted, IDLE_S)
         finally:
             self._close(owner)
 

@@ -23,6 +23,7 @@ _SETS: Final = re.compile(r"\s*SET\s++(?!STATEMENT\b|PASSWORD\b|DEFAULT\b|autoco
 _CONTROLS: Final = re.compile(
     r"\s*(BEGIN(\s+WORK)?|COMMIT(\s+WORK)?|(START|SET(\s+SESSION)?)\s+TRANSACTION[\w\s,]*|SET\s+autocommit\s*=\s*\w+)[\s;]*", re.I
 )
+_READING_CALLS: Final = re.compile(r"CALL fauna\.(changes|history)\([%s, ]*\)")  # those of the SDK
 _ROLLBACK: Final = re.compile(r"\s*ROLLBACK(\s+WORK)?[\s;]*", re.I)
 
 
@@ -78,7 +79,7 @@ def _how_to_repeat(sql: str, flags: int) -> Repeat | None:
         return Repeat.PLAINLY
     if flags & IN_TRANSACTION:
         return Repeat.PLAINLY if _SETS.match(sql) and "autocommit" not in sql.lower() else None
-    if _CONTROLS.fullmatch(sql):
+    if _CONTROLS.fullmatch(sql) or _READING_CALLS.fullmatch(sql):
         return Repeat.PLAINLY
     return Repeat.READ_ONLY if keyword in _READS or _SETS.match(sql) else None
 

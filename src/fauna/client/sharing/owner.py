@@ -192,6 +192,13 @@ class Owner:
 
     # ── leaving ──
 
+    def shut_if_unused(self) -> bool:
+        """Refuse new sessions if there are none now, and return whether that is so. After True, call `dismiss`."""
+        with self._lock:
+            if self.is_unused:
+                self.gate.shut()
+            return self.is_unused
+
     def drain(self, is_wanted: Callable[[], bool], idle_s: float = float("inf")) -> bool:
         """Wait until all sessions can move, as `Gate.drain` does. After True, call `dismiss`."""
         with self._leaving:
