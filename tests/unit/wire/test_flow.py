@@ -64,7 +64,7 @@ def test_a_lock_is_waited_for_without_a_thread(running: Running) -> None:
     with RawClient(running.port) as client, RawClient(running.port) as other:
         client.command(3, b"LOCK")
         assert other.query("SELECT 1") == [b"\x011"]
-        assert running.server.workers._threads._work_queue.qsize() == 0
+        assert running.server.workers._threads._queue.qsize() == 0
         ticket.complete()
         assert client.rows(client.read()) == [b"\x011"]
 

@@ -223,11 +223,16 @@ def test_a_crash_at_any_moment_leaves_every_row_once_and_the_next_start_goes_on(
     done = threading.Event()
 
     def copy() -> None:
-        while not done.is_set():
-            to = tmp_path / f"crash{len(copied)}"
-            to.mkdir()
-            # No commit becomes visible meanwhile; the coordinator first, so that what is decided there is prepared everywhere.
-            with node.storage.gate.commit():  # type: ignore[union-attr]
+        while not (done.is_set() and copied):
+            engine = node.storage.engine
+            with contextlib.ExitStack() as held:  # nothing is logged or applied meanwhile, so all files are of one moment
+                locks = [engine.committing, *[shard.file.lock for shard in list(engine.shards)]]
+                if not all(lock.acquire(timeout=0.05) and held.callback(lock.release) for lock in locks):
+                    held.close()
+                    done.wait(0.02)
+                    continue
+                to = tmp_path / f"crash{len(copied)}"
+                to.mkdir()
                 for path in sorted((tmp_path / "data").iterdir()):
                     if path.name != "LOCK" and not path.name.endswith("-shm"):
                         with contextlib.suppress(FileNotFoundError):  # the journal of a shard that is just being made
