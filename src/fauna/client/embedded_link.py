@@ -283,5 +283,7 @@ def open_link(
     found_rows: bool = False, connect_timeout: float = TIMEOUT_S,
 ) -> EmbeddedLink:  # fmt: skip
     """Open a link to the embedded database in `path`; raise StartError if it cannot be opened."""
-    options = Options(database and str.__str__(database), local_infile, multi_statements, found_rows, os.getpid())
+    options = Options(
+        database and str.__str__(database), bool(local_infile), bool(multi_statements), bool(found_rows), os.getpid()
+    )
     return EmbeddedLink(path, settings, options, connect_timeout)

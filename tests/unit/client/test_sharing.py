@@ -94,7 +94,7 @@ def test_parameters_of_derived_types_arrive_as_in_the_owner(db):
     def outcomes(connection):
         for value in values:
             try:
-                yield connection.query("SELECT %(v)s", {"v": value, "unused": object()})
+                yield connection.query("SELECT %(v)s", {Text("v"): value, "unused": object()})
             except database.Error as problem:
                 yield type(problem), problem.args
 

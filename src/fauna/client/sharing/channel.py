@@ -25,12 +25,16 @@ _CLASSES: Final[dict[tuple[str, str], Any]] = {
 }
 
 
+class NotDataError(ConnectionError):
+    """A message, which has been read whole, holds an object of another class."""
+
+
 class _DataOnly(pickle.Unpickler):
     """An unpickler that runs no code of the peer's choice: the peer may belong to a less privileged user."""
 
     def find_class(self, module: str, name: str) -> Any:
         if (module, name) not in _CLASSES:
-            raise ConnectionError(f"the other process sent a {module}.{name}")
+            raise NotDataError(f"a {module}.{name} cannot be passed between processes")
         return _CLASSES[module, name]
 
 

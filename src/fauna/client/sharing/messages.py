@@ -13,6 +13,7 @@ An owner that leaves sends FAREWELL last, unasked, so a joiner that reads it kno
 from __future__ import annotations
 
 import datetime
+import re
 import uuid
 from collections.abc import Callable, Mapping
 from decimal import Decimal
@@ -81,6 +82,7 @@ class _Unrepresentable(NamedTuple):
         return unrepresentable, (self.type_name,)
 
 
+_NAMED: Final = re.compile(r"%(?=\(([^)]*)\)s)")  # every name that may be a placeholder's
 _UNCHANGED: Final = frozenset({type(None), bool, int, float, str, bytes, Decimal, datetime.date, datetime.timedelta})
 _TO_BASE: Final[dict[type | tuple[type, ...], Callable[[Any], Any]]] = {
     Enum: lambda value: portable(value.value),
@@ -112,7 +114,9 @@ def portable_params(sql: str, params: Any) -> Any:
     if type(params) is tuple and _UNCHANGED.issuperset(map(type, params)):
         return params
     if isinstance(params, Mapping):
-        return {name: portable(value) for name, value in params.items() if type(name) is str and f"%({name})s" in sql}
+        named = {str.__str__(name): value for name, value in params.items() if isinstance(name, str)}
+        used = _NAMED.findall(sql)
+        return {name: portable(named[name]) for name in used if name in named}
     if isinstance(params, (tuple, list)):
         return tuple(map(portable, params))
     return None if params is None else (portable(params),)

@@ -13,7 +13,7 @@ from itertools import islice
 from typing import Any, Final
 
 from fauna.client.sharing import key_proofs
-from fauna.client.sharing.channel import Channel
+from fauna.client.sharing.channel import Channel, NotDataError
 from fauna.client.sharing.gate import Work
 from fauna.client.sharing.messages import (
     CALLBACK,
@@ -33,7 +33,7 @@ from fauna.client.sharing.moves import Moved, Remains
 from fauna.client.sharing.seat import Host, Seat
 from fauna.errors import SqlError, error
 from fauna.link.declarations import Declaration
-from fauna.link.exceptions import Error, error_of
+from fauna.link.exceptions import Error, InterfaceError, error_of
 from fauna.link.interface import Answer, Shape
 from fauna.settings import VERSION
 
@@ -60,7 +60,10 @@ class Served:
             with contextlib.suppress(OSError, Moved):
                 if self._admit():
                     while True:
-                        self._answer(*self._channel.receive())
+                        try:
+                            self._answer(*self._channel.receive())
+                        except NotDataError as problem:
+                            self._reply(RAISED, packed_error(InterfaceError(0, str(problem))))
         except Exception:  # noqa: BLE001 (without a farewell, the joiner treats the outcome as unknown)
             _LOG.exception("a joined connection has failed")
             self._channel.close()
