@@ -40,8 +40,8 @@ Measured {days} on {machine}.
   `synchronous=FULL`.
 - **The pandas frame** has six columns of different types. The time includes closing the database. FaunaDB's table has a primary
   key; the one that `to_sql` creates through Python's `sqlite3` has none.
-- **Four processes** write to one directory, or to one file of Python's `sqlite3` with the same settings. SQLite waits for one sync
-  at a time and FaunaDB for the owner's processor, so the ratio rises on a disk that syncs more slowly; this one takes about 0.2 ms.
+- **Four processes** write to one directory, or to one file of Python's `sqlite3` with the same settings. SQLite waits for one
+  sync at a time and FaunaDB for the owner's processor, so the ratio rises if a sync takes longer than here (0.2 ms).
 - **Bulk workloads** use a table of five columns, one of them a string of 20 to 40 letters. Both servers get the same files and
   MariaDB's clients: `LOAD DATA LOCAL`, `mariadb-dump`, and `mariadb --quick` for the full scan. Each multi-row INSERT has 5,000
   rows.
