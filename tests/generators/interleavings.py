@@ -283,7 +283,7 @@ class Statements:
             *[f"SELECT {ROW} FROM {table} WHERE {search} {lock}"] * 2,
             f"SELECT COUNT(*), MAX(n) FROM {table} WHERE g = {g} {lock}",
             f"SELECT p.v, c.v FROM {join} WHERE {rng.choice('pc')}.g = {g} {lock}",
-            f"SELECT p.v, c.v FROM {join} WHERE p.n < 2 ORDER BY c.id LIMIT 1 {lock}",
+            f"SELECT p.v, c.v FROM {join} WHERE p.n < 2 ORDER BY c.id{', p.v' * (self.family.name == 'heap')} LIMIT 1 {lock}",
             f"SELECT COALESCE({rng.choice(['MIN', 'MAX'])}(id), 0) + 1 FROM {child} WHERE g = {g} {lock}",
             f"UPDATE {join} SET c.n = c.n + 1, c.v = {v}",
         ])  # fmt: skip
