@@ -81,7 +81,8 @@ class _Inherited:
 
     def run(self, *_: Any) -> NoReturn:
         has_work = self.remains().flags & (IN_TRANSACTION | IMMOVABLE)
-        raise Moved(may_have_run=False, cause="The session has stayed with the parent of this forked process" * bool(has_work))
+        cause = "The session has stayed with the parent of this forked process" if has_work else ""
+        raise Moved(may_have_run=False, cause=cause)
 
     call = run
 
@@ -127,9 +128,9 @@ class EmbeddedLink:
         return self._call("run", (sql, params, stream, as_text), sql, moved)  # type: ignore[no-any-return]
 
     def run_bytes(self, sql: bytes, *, stream: bool = False, as_text: bool = False) -> Answer:
-        return self._call("run_bytes", (sql, None, stream, as_text), sql.decode("latin-1"))  # type: ignore[no-any-return]
+        return self._call("run_bytes", (sql, None, stream, as_text), sql)  # type: ignore[no-any-return]
 
-    def _call(self, name: str, args: tuple[Any, ...] = (), sql: str | None = None, moved: Moved | None = None) -> Any:
+    def _call(self, name: str, args: tuple[Any, ...] = (), sql: str | bytes | None = None, moved: Moved | None = None) -> Any:
         """Make a call, in the next owner if this one has gone. `moved` is the failure of a first attempt."""
         while True:
             if moved is not None and self._detach(moved, sql) is Repeat.READ_ONLY:
@@ -150,13 +151,15 @@ class EmbeddedLink:
                     raise unknown_outcome() from None
                 raise
 
-    def _detach(self, moved: Moved, sql: str | None) -> Repeat:
+    def _detach(self, moved: Moved, sql: str | bytes | None) -> Repeat:
         """Keep what remains of the session. Return how to repeat the call, or raise its error."""
         place, self._place = self._place, None
         if place is None:
             raise InterfaceError(0, "the connection is closed")
         place.close()
         self._remains = place.remains()
+        if isinstance(sql, bytes):
+            sql = sql.decode("latin-1")  # only its ASCII keywords matter
         is_script = self._options.multi_statements and sql is not None and ";" in sql.rstrip("; \n")
         verdict = after_move(moved, self._remains.flags, sql, is_script=is_script)
         if isinstance(verdict, Error):
@@ -212,7 +215,7 @@ class EmbeddedLink:
 
         directory, password = self._call("mysql_login")
         assert self._directory is not None
-        self._directory.keep_owned(self._settings, self._options._replace(pid=os.getpid()), self._timeout_s)
+        self._directory.watch_owner(self._settings, self._options._replace(pid=os.getpid()), self._timeout_s)
         address = lasting_address_of((Path(directory) if is_memory(self.key) else self.key) / MYSQL_SOCKET)
         database = next(iter(self.run("SELECT DATABASE() LIMIT 1").rows))[0]
         return {"unix_socket": address, "user": "root", "password": password} | ({"database": database} if database else {})

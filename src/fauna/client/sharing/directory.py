@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 _LOG: Final = logging.getLogger("fauna")
 _LINGER_S: Final = 1.0
-_KEEP_S: Final = 0.25
+_WATCH_S: Final = 0.25
 _FILE_BATCH_BYTES: Final = 1 << 16
 
 Functions = Mapping[str, tuple[Declaration, Callable[..., Any]]]
@@ -66,7 +66,7 @@ class Directory:
         self._is_opening = self._has_joined = False
         self._leaver: threading.Thread | None = None  # hands over once `_leaves_s` has come
         self._leaves_s = 0.0
-        self._keeper: threading.Thread | None = None
+        self._watcher: threading.Thread | None = None
 
     # ── finding the owner ──
 
@@ -138,11 +138,11 @@ class Directory:
             memory.remove()
             raise
 
-    def keep_owned(self, settings: Settings, options: Options, timeout_s: float) -> None:
-        """From now on take over as soon as the owner has gone, for the clients of the MySQL socket, who cannot."""
+    def watch_owner(self, settings: Settings, options: Options, timeout_s: float) -> None:
+        """Start a thread that takes the directory over when its owner has gone, so that the MySQL socket stays open."""
         from fauna.client.sharing.joined import greet
 
-        def keep() -> None:
+        def watch() -> None:
             while self._connections and not _exiting.is_set():
                 with contextlib.suppress(FaunaError, OSError):
                     if self._owner is None and (found := greet(self.path, time.monotonic())) is not None:
@@ -153,11 +153,11 @@ class Directory:
                             directory.place(settings, options._replace(database=None), None, timeout_s).close()
                         finally:
                             directory.release()
-                time.sleep(_KEEP_S)
+                time.sleep(_WATCH_S)
 
         with _registry:
-            if not is_memory(self.path) and (self._keeper is None or not self._keeper.is_alive()):
-                self._keeper = _started(keep)
+            if not is_memory(self.path) and (self._watcher is None or not self._watcher.is_alive()):
+                self._watcher = _started(watch)
 
     # ── leaving ──
 
@@ -215,15 +215,16 @@ class Directory:
         _started(step_down)
 
     def leave_at_exit(self) -> None:
-        owner, warns_s = self._owner, [time.monotonic() + 2 * _LINGER_S]
+        owner, warning_due_s = self._owner, time.monotonic() + 2 * _LINGER_S
         if owner is None:
             return
         from fauna.client.sharing.owner import IDLE_S
 
         def is_wanted() -> bool:
-            if warns_s and time.monotonic() > warns_s[0]:
+            nonlocal warning_due_s
+            if time.monotonic() > warning_due_s:
                 _LOG.warning("waiting for other processes to finish their work in '%s'", self.path)
-                warns_s.clear()
+                warning_due_s = float("inf")
             return True
 
         try:

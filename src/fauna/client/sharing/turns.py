@@ -1,4 +1,4 @@
-"""The contest for a directory that has no owner, and a server's claim to one that has."""
+"""The election of a directory's next owner, and a server's request that the current owner step down."""
 
 from __future__ import annotations
 
@@ -40,7 +40,9 @@ def take_over[Opened](path: Path, settings: Settings, open_instance: Callable[[]
         has_turn = False
         for deadline_s in attempts(TIMEOUT_S):
             with contextlib.suppress(InUse):
-                has_turn = has_turn or held.enter_context(turn(path)) is None
+                if not has_turn:
+                    held.enter_context(turn(path))
+                    has_turn = True
                 return open_instance()
             if has_turn and (found := greet(path, deadline_s)) is not None:
                 channel, greeting = found
@@ -60,7 +62,7 @@ def take_over[Opened](path: Path, settings: Settings, open_instance: Callable[[]
 
 
 def attempts(timeout_s: float) -> Iterator[float]:
-    """Yield the deadline for each attempt before it, with a growing pause between them."""
+    """Yield the deadline once for each attempt, with a growing pause between attempts, until it has passed."""
     deadline_s, pause_s = time.monotonic() + timeout_s, 0.0
     while time.monotonic() < deadline_s or pause_s <= _PAUSE_S:
         yield deadline_s
