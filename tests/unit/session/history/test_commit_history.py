@@ -87,8 +87,9 @@ def test_a_key_goes_and_another_has_its_name(session: Session) -> None:
             "DROP KEY n, ADD UNIQUE KEY n (name)",
             "DROP KEY n, ADD KEY n (n)",
             "DROP KEY n, ADD UNIQUE KEY (n, name)",
-            "ADD COLUMN x INT",
+            "ADD COLUMN x VARBINARY(9)",
             "DROP KEY n",
+            *["ADD UNIQUE KEY n (x(3))", "DROP KEY n"] * 2,
         ]
     ):
         ask(session, f"INSERT INTO stock (id, n, name) VALUES ({step}, {step}, 'n{step}')")

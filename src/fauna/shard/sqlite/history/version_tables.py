@@ -17,7 +17,7 @@ from fauna.shard.sqlite.connection import Configure
 
 TABLE_DEFINITION: Final = re.compile(r"\s*(CREATE|ALTER|DROP) TABLE (?:IF (?:NOT )?EXISTS )?\"?(\w+)")
 _INDEX: Final = re.compile(r"\s*CREATE UNIQUE INDEX \"?(\w+)\"? ON \"?(\w+)")
-_DROP_INDEX: Final = re.compile(r"\s*DROP INDEX \"?(\w+)")
+_DROP_INDEX: Final = re.compile(r"\s*DROP INDEX (?:IF EXISTS )?\"?(\w+)")
 
 
 @immutable
