@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from bisect import bisect_left
-from collections.abc import Generator, Iterator
+from collections.abc import Collection, Generator, Iterator
 from itertools import chain
 from typing import Any, Final
 
@@ -130,6 +130,22 @@ class BlockReader:
             expected += 1
             rest_after(rows[0][1])
             yield self._unpacked(rows.pop()[1])
+
+    def payloads_of(
+        self, tables: Collection[str], first: int, last: int, *, newest_first: bool = False
+    ) -> Generator[tuple[Header, bytes]]:
+        """Yield the header and the decompressed parts of the blocks `first` to `last` that may have changes of these tables.
+
+        `tables` are physical names; "sqlite" selects SCHEMA changes. A PRUNED entry counts as a change of its table. A part
+        consists of whole changes, and may have those of other tables too. `newest_first` reverses blocks and parts, but not
+        the changes within a part. Raise Malformed if a block is missing or cannot be read.
+        """
+        heights = range(max(first, 1), last + 1)
+        for height in reversed(heights) if newest_first else heights:
+            block = self.must_get_block(height)
+            header, parts = block.decoded(), range(self.parts(block))
+            for part in reversed(parts) if newest_first else parts:
+                yield header, next(self.payloads(height, block.payload, part))
 
     def height_at(self, time_us: int) -> int:
         """Return the height of the latest block committed at or before `time_us`, or 0."""

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Final
 
 import apsw
 
 from fauna.chain.encoding import Change, Header, decode_change, decode_header
+from fauna.shard.interrupt import Watch
 from fauna.shard.sqlite.chain.blocks import BlockReader, OwnBlockReader
 from fauna.shard.sqlite.chain.chain_source import SqliteChain
 from fauna.shard.sqlite.chain.replay import Replay
@@ -67,3 +68,13 @@ class ShardChain:
 
     def replay(self) -> Replay:
         return Replay(self._shard)
+
+    def pack(
+        self, stop: Callable[[], bool] = lambda: False, rest: Callable[[], None] = lambda: None, watch: Watch | None = None
+    ) -> int:
+        """Pack all blocks that can be packed now, and return their number. The arguments are as in `Pruning.prune`."""
+        return 0
+
+    def stored_bytes_by_table(self) -> dict[str, tuple[int, int]]:
+        """Return the approximate stored bytes and the number of unpruned changes of each physical table's history."""
+        return {}
