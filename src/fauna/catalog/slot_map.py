@@ -52,7 +52,7 @@ class SlotMap:
     @classmethod
     def even(cls, shards: int) -> SlotMap:
         """Return the initial map: one run of slots per shard, with sizes that differ by at most one."""
-        return cls(shards, tuple([slot * shards // SLOTS for slot in range(SLOTS)]))
+        return cls(shards, tuple([slot * shards // SLOTS for slot in range(SLOTS)]) if shards != 1 else (0,) * SLOTS)
 
     def grown(self, shards: int) -> SlotMap:
         """Return the map with additional shards, which own no slots yet."""

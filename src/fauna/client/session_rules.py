@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import calendar
 import re
 from bisect import bisect_left
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
@@ -101,5 +100,7 @@ class SessionRules:
 
 def _year_like(year: int) -> int:
     """Return the latest year that a server can convert and that has the same calendar, and so the same changes of offset."""
+    import calendar
+
     february = calendar.monthrange(year, 2)
     return next(other for other in range(_LAST_YEAR, 1970, -1) if calendar.monthrange(other, 2) == february)

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
 from decimal import Decimal
 from typing import Any, Final
 
 from fauna.link.address import OPTIONS, flag, options_of
 from fauna.link.exceptions import InterfaceError
 from fauna.link.interface import Runner
+from fauna.nodes import immutable
 from fauna.settings import KEYS
 
 _INIT_COMMAND: Final = "init_command"
@@ -19,7 +19,7 @@ _NUMBER: Final = re.compile(r"-?[0-9]{1,20}(\.[0-9]+)?")
 _DECODED_PLUS: Final = re.compile(r" [0-9]+:[0-9]+")  # in a URL, + stands for a space
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SessionSetup:
     """The statements that a session runs when it is new, and again after a reset.
 

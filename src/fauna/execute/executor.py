@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
 from typing import Final, Protocol
 
 from fauna.execute.run import Args, Counts, Run
+from fauna.nodes import immutable
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.query import QueryPlan
 from fauna.plan.steps import OnOneShard, ReadStep, WriteOnShards
@@ -15,7 +15,7 @@ from fauna.result.packets import PacketForms, Packets, PacketSource
 from fauna.shard.shard import MatchCheck, Rows, Transaction
 
 
-@dataclass(slots=True)  # not frozen, for speed
+@immutable
 class Locking:
     """The locking mode for the rows that a query reads.
 

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from types import TracebackType
 from typing import Any, NamedTuple, Protocol
 
 from fauna.link.exceptions import Error, ProgrammingError
 from fauna.link.row import Row, Rows, row_maker
 from fauna.link.value_types import ValueType, float_rounding
+from fauna.nodes import immutable
 
 
 class Column(NamedTuple):
@@ -25,7 +26,7 @@ class Column(NamedTuple):
     null_ok: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Shape:
     """The description of a result's rows: columns, their names and types, and the maker of the SDK's rows.
 

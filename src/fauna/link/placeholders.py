@@ -9,12 +9,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
 from typing import Any, Final
 
 from fauna import deferred
 from fauna.bounded_cache import BoundedCache
 from fauna.link.exceptions import ProgrammingError
+from fauna.nodes import immutable
 
 Params = Sequence[Any] | Mapping[str, Any] | None
 
@@ -27,7 +27,7 @@ _TOKEN: Final = deferred.pattern(
 _TOKEN_WITHOUT_ESCAPES: Final = deferred.pattern(rf"""(?P<quoted>'[^']*'|"[^"]*"|{_OTHER_TOKENS})|{_PLACEHOLDERS}""", re.S)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Statement:
     """A statement text with its placeholders located.
 

@@ -647,16 +647,19 @@ class Session(State):
         """Handle COM_DEBUG.  Nothing is logged, because the log already reports problems."""
         must_hold(self, (RequiredPrivilege("SUPER"),))
 
+    def _close_stream(self) -> None:
+        if self.calls.stream is not None:
+            from fauna.session.call import change_streams
+
+            change_streams.close(self)
+
     def reset(self, *, inline: bool = False) -> None:
         """Handle COM_RESET_CONNECTION: reset the session except for its database and FOUND_ROWS()."""
         if inline and self.temporaries.by_name:
             raise MustMove
         self.transactions = self.transactions.leave()
         self.table_locks.forget(self.client.connection_id)
-        if self.calls.stream is not None:
-            from fauna.session.call import change_streams
-
-            change_streams.close(self)
+        self._close_stream()
         self.prepared.clear()
         run_ddl.drop_temporaries(self)
         self.forget()
@@ -691,9 +694,7 @@ class Session(State):
         self.prepared.clear()
         self.transactions = self.transactions.leave()
         self.table_locks.forget(self.client.connection_id)
-        from fauna.session.call import change_streams
-
-        change_streams.close(self)
+        self._close_stream()
         run_ddl.drop_temporaries(self)
         if self.remote is not None:
             self.remote.close()

@@ -9,6 +9,7 @@ import re
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
+from fauna import deferred
 from fauna.link.exceptions import Error, error_of
 from fauna.link.invalidation import NEVER_COMMITS, first_keyword
 
@@ -19,12 +20,12 @@ IMMOVABLE: Final = 4
 _ROLLED_BACK, _LOST, _STATE_LOST = 1213, 2013, 1927
 _ENDED: Final = "The process that owned the data directory has ended"
 _READS: Final = frozenset({"SELECT", "WITH", "VALUES", "TABLE", "SHOW", "EXPLAIN", "DESCRIBE", "DESC", "DO", "USE"})
-_SETS: Final = re.compile(r"\s*SET\s++(?!STATEMENT\b|PASSWORD\b|DEFAULT\b|autocommit\b|(SESSION\s+)?TRANSACTION\b)", re.I)
-_CONTROLS: Final = re.compile(
+_SETS: Final = deferred.pattern(r"\s*SET\s++(?!STATEMENT\b|PASSWORD\b|DEFAULT\b|autocommit\b|(SESSION\s+)?TRANSACTION\b)", re.I)
+_CONTROLS: Final = deferred.pattern(
     r"\s*(BEGIN(\s+WORK)?|COMMIT(\s+WORK)?|(START|SET(\s+SESSION)?)\s+TRANSACTION[\w\s,]*|SET\s+autocommit\s*=\s*\w+)[\s;]*", re.I
 )
-_READING_CALLS: Final = re.compile(r"CALL fauna\.(changes|history)\([%s, ]*\)")  # those of the SDK
-_ROLLBACK: Final = re.compile(r"\s*ROLLBACK(\s+WORK)?[\s;]*", re.I)
+_READING_CALLS: Final = deferred.pattern(r"CALL fauna\.(changes|history)\([%s, ]*\)")  # those of the SDK
+_ROLLBACK: Final = deferred.pattern(r"\s*ROLLBACK(\s+WORK)?[\s;]*", re.I)
 
 
 class Moved(Exception):  # noqa: N818 (the call may well succeed elsewhere)
