@@ -106,9 +106,12 @@ class Settings:
         "record every commit in a hash-linked log, which history and proofs need; cannot be changed for an existing directory",
     )
 
+    history_retention: str = _setting(
+        "", "time", "how long history is kept where neither a table nor its database says, such as '90 days' or 'forever'; "
+        "it is stored in the database, and empty leaves it as it is",
+    )  # fmt: skip
     retention_interval: int = _setting(
-        600, "seconds", "how often changes older than their table's SYSTEM_VERSIONING_RETENTION are removed; 0 means only by "
-        "CALL fauna.prune()",
+        600, "seconds", "how often history that is older than its retention is removed; 0 means only by CALL fauna.prune()",
         low=0, high=365 * DAY_S,
     )  # fmt: skip
 

@@ -1,18 +1,24 @@
-"""SYSTEM_VERSIONING_RETENTION: how long the changes of a table are kept.
+"""Retention: how long the changes of a table are kept.
 
-A retention is kept as it is shown: '90 days', '1 year'; '' keeps all, which is the default.
+A retention is kept as it is shown: '90 days', '1 year' or 'forever'. A table without one has its database's, and a database
+without one has the server's. That is stored as the retention of the database `fauna`, so that the chain records it too.
 """
 
 from __future__ import annotations
 
 import re
 from datetime import UTC, datetime, timedelta
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna import deferred
 from fauna.errors import error
 
-FOREVER: Final = ""
+if TYPE_CHECKING:
+    from fauna.catalog.schema import Catalog, Table
+
+INHERITED: Final = ""
+FOREVER: Final = "forever"
+SERVER: Final = "fauna"
 COUNT_MAX: Final = 1_000_000_000
 _WRITTEN: Final = deferred.pattern(r"\s*(\d+)\s+([a-z]+?)s?\s*", re.IGNORECASE | re.ASCII)
 _SECONDS: Final = {"second": 1, "minute": 60, "hour": 3_600, "day": 86_400, "week": 604_800}
@@ -23,8 +29,8 @@ _LATE_YEARS: Final = 9_000  # more than any calendar here has
 
 def retention_of(written: str) -> str:
     """Normalize '<n> seconds|minutes|hours|days|weeks|months|years', 'forever' or ''; raise error 1231 for anything else."""
-    if written.strip().lower() in ("", "forever"):
-        return FOREVER
+    if (word := written.strip().lower()) in (INHERITED, FOREVER):
+        return word
     found = _WRITTEN.fullmatch(written)
     if found is None or found[2].lower() not in (*_SECONDS, *_MONTHS) or not 0 < len(found[1]) <= len(str(COUNT_MAX)):
         raise _bad(written)
@@ -32,6 +38,22 @@ def retention_of(written: str) -> str:
     if not 0 < count <= COUNT_MAX:
         raise _bad(written)
     return f"{count} {unit}{'s' if count > 1 else ''}"
+
+
+def server_retention(catalog: Catalog) -> str:
+    return _of_database(catalog, SERVER) or FOREVER
+
+
+def table_retention(catalog: Catalog, table: Table) -> str:
+    """Return the retention that applies to a table. The server's own tables inherit none."""
+    if table.retention or table.schema == SERVER or table.temporary:
+        return table.retention or FOREVER
+    return _of_database(catalog, table.schema) or server_retention(catalog)
+
+
+def _of_database(catalog: Catalog, name: str) -> str:
+    database = catalog.database(name)
+    return database.retention if database is not None else INHERITED
 
 
 def _bad(written: str) -> Exception:
@@ -42,7 +64,7 @@ def limit_us(retention: str, now_us: int) -> int:
     """Return the retention cutoff in microseconds since 1970 UTC, or 0 if everything is kept.
 
     A month before the 31st is the last day of the month before, if that is shorter."""
-    if retention == FOREVER:
+    if retention in (INHERITED, FOREVER):
         return 0
     number, unit = retention.split()
     count, unit = int(number), unit.removesuffix("s")

@@ -219,7 +219,7 @@ class Table:
     row_format: str = ""  # as written: 'DYNAMIC' …
     origin: int = 0  # its id before ALTER or TRUNCATE first changed it, to which its encrypted values are bound; 0: its own
     dropped_secrets: tuple[int, ...] = ()  # numbers of the columns that were secret when dropped: their past stays masked
-    retention: str = ""  # the history retention, e.g. '90 days'; '' is forever
+    retention: str = ""  # the history retention, e.g. '90 days'; '' is the database's
     row_security: RowSecurity = RowSecurity()
     triggers: Triggers = ()
     partitioning: Partitioning | None = None
@@ -384,6 +384,7 @@ class Database:
     """A database and its objects.  `procedures`, `functions` and `events` are keyed by lower-case name.
 
     generation  the catalog version at which CREATE OR REPLACE created it, which distinguishes it from its predecessor; else 0
+    retention   that of its tables without their own; '' is the server's
     """
 
     name: str
@@ -394,6 +395,7 @@ class Database:
     functions: Mapping[str, Procedure] = field(default_factory=dict)
     events: Mapping[str, Event] = field(default_factory=dict)
     generation: int = 0
+    retention: str = ""
 
     def routines(self, kind: OneOf["PROCEDURE", "FUNCTION"]) -> Mapping[str, Procedure]:
         return self.procedures if kind == "PROCEDURE" else self.functions

@@ -53,6 +53,7 @@ COMMANDS: Final = (
     Command("changes", "fauna.cli.changes", "show or stream committed row changes"),
     Command("history", "fauna.cli.history", "show the versions of a row"),
     Command("shards", "fauna.cli.shards", "show or add shards, and move rows between them"),
+    Command("compact", "fauna.cli.compact", "free disk space, or show what each table's history costs"),
     Command("verify", "fauna.cli.verify", "check the stored data against its hash chain (the log of commits)"),
     Command("repair", "fauna.cli.repair", "rebuild damaged tables from the hash chain"),
     Command("backup", "fauna.cli.backup", "take a full or incremental online backup, or verify one"),

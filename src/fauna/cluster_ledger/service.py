@@ -26,6 +26,7 @@ from fauna.cluster_ledger.store import ALL_TABLES, Store
 from fauna.errors import FaunaError, SqlError
 from fauna.follow.file_copies import FileCopies
 from fauna.shard.sqlite.history.versions import Versions
+from fauna.txn import history_space
 from fauna.txn.history import not_kept
 
 log = logging.getLogger(__name__)
@@ -247,6 +248,12 @@ class _Connection:
 
     def call_prune(self) -> list[tuple[Any, ...]]:
         return [astuple(each) for each in self._store.retention.prune(stop=self._abandoned.is_set)]
+
+    def call_compact(self) -> list[tuple[Any, ...]]:
+        return [(*each,) for each in history_space.compact(self._store.retention, [self._store.shard], self._abandoned.is_set)]
+
+    def call_usage(self) -> list[tuple[Any, ...]]:
+        return [(*each,) for each in history_space.usage(self._store.retention, [self._store.shard])]
 
     def call_verify(self, table: str) -> dict[str, Any]:
         height = self.call_height_at(self._needed_us)

@@ -8,7 +8,7 @@ from typing import Final
 
 from fauna.catalog.literals import NAME_MAX, constant_text
 from fauna.catalog.policies import RowSecurity
-from fauna.catalog.retention import FOREVER, retention_of
+from fauna.catalog.retention import INHERITED, retention_of
 from fauna.catalog.schema import Check, Column, Table, View
 from fauna.catalog.sqlite.encrypted_columns import json_check
 from fauna.catalog.values import implicit_default
@@ -98,7 +98,7 @@ def _make_room(work: DdlWork, statement: ast.CreateTable, schema: str) -> bool:
 def _like(work: DdlWork, statement: ast.CreateTable, schema: str) -> Table:
     assert statement.like is not None
     made = like(work, work.must_get_table(statement.like), schema, statement.table.name, temporary=statement.temporary)
-    return replace(made, shard_key=(), placement="", retention=FOREVER, partitioning=None) if statement.temporary else made
+    return replace(made, shard_key=(), placement="", retention=INHERITED, partitioning=None) if statement.temporary else made
 
 
 def like(work: DdlWork, model: Table, schema: str, name: str, *, temporary: bool = False) -> Table:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fauna.catalog.literals import NAME_MAX
+from fauna.catalog.retention import retention_of
 from fauna.catalog.schema import Database, Table, is_reserved
 from fauna.ddl import foreign_keys
 from fauna.ddl.ddl_work import DdlWork
@@ -33,7 +34,9 @@ def create_database(work: DdlWork, statement: ast.CreateDatabase) -> None:
         generation, affected = work.catalog.version, 2
     work.affected_rows = affected
     collation = resolve(statement.charset, statement.collation, work.context.collation_server)
-    work.catalog = work.catalog.with_database(Database(statement.name, collation, statement.comment or "", generation=generation))
+    retention = retention_of(statement.retention or "")
+    made = Database(statement.name, collation, statement.comment or "", generation=generation, retention=retention)
+    work.catalog = work.catalog.with_database(made)
 
 
 def alter_database(work: DdlWork, statement: ast.AlterDatabase) -> None:
@@ -47,7 +50,8 @@ def alter_database(work: DdlWork, statement: ast.AlterDatabase) -> None:
     work.affected_rows = 1
     collation = resolve(statement.charset, statement.collation, database.collation, work.context.collation_server)
     comment = database.comment if statement.comment is None else statement.comment
-    work.catalog = work.catalog.with_database(replace(database, collation=collation, comment=comment))
+    retention = database.retention if statement.retention is None else retention_of(statement.retention)
+    work.catalog = work.catalog.with_database(replace(database, collation=collation, comment=comment, retention=retention))
 
 
 def drop_database(work: DdlWork, statement: ast.DropDatabase) -> None:

@@ -68,8 +68,7 @@ def open_ledger(settings: Settings, address: Address, options: Options) -> Insta
     try:
         instance.ledger = ledger = Ledger(instance, address, options)
         ledger.start()
-        if instance.chain is not None and settings.retention_interval:
-            instance.chain.prune(settings.retention_interval)
+        instance.start_retention()
         instance.start_background()
     except BaseException:
         instance.close()

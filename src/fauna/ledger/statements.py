@@ -136,10 +136,10 @@ class StatementApplier:
         self._mark_stale(names | {(database, "") for database, _ in names if has_triggers}, reason)
 
     def _forget_retention(self, name: Name, before: Catalog) -> None:
-        """Keep the whole history of a table made with LIKE: the source knows nothing of its model's retention period."""
+        """Give a table made with LIKE no retention of its own: the source knows nothing of its model's."""
         table = self._target.catalog.relation(*name)
         if isinstance(table, Table) and table.retention and table is not before.relation(*name):
-            self._target.run(f"ALTER TABLE {qualified(name)} SYSTEM_VERSIONING_RETENTION = 'forever'")
+            self._target.run(f"ALTER TABLE {qualified(name)} SYSTEM_VERSIONING_RETENTION = ''")
 
     def _note_readings(self, query: Query, words: str) -> None:
         """Mark the tables of every reading of a statement that the server may have written in another character set."""

@@ -158,6 +158,8 @@ def _create_view(p: Stream, or_replace: bool, alter: bool) -> Statement:
 
 # ── databases ──
 
+_RETENTION: Final = "SYSTEM_VERSIONING_RETENTION"
+
 
 def _create_database(p: Stream, or_replace: bool) -> CreateDatabase:
     if_not_exists = p.if_not_exists()
@@ -179,6 +181,9 @@ def _database_options(p: Stream) -> dict[str, Any]:
         elif p.accept("COMMENT"):
             p.accept("=")
             options["comment"] = p.string()
+        elif p.accept(_RETENTION):
+            p.accept("=")
+            options["retention"] = p.string()
         elif p.accept("ENCRYPTION"):
             p.accept("=")
             p.string()
@@ -247,7 +252,7 @@ def alter(p: Stream) -> Statement:
     if p.accept("TABLE"):
         return alter_table(p, ignore, online)
     if p.accept_any("DATABASE", "SCHEMA"):
-        name = identifier(p) if at_identifier(p) and p.token.key not in ("CHARSET", "COMMENT") else None
+        name = identifier(p) if at_identifier(p) and p.token.key not in ("CHARSET", "COMMENT", _RETENTION) else None
         return AlterDatabase(name, **_database_options(p))
     if p.accept("SEQUENCE"):
         return _sequence(p, False, alter=True)

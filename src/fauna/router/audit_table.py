@@ -4,17 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
-from functools import partial
 from typing import Final, cast
 
 from fauna.catalog.retention import limit_us
-from fauna.ddl.plan_ddl import plan_ddl
-from fauna.parser import parse
 from fauna.rowstore.store import StoreTransaction
 from fauna.session.audit import table
 from fauna.session.audit.record import Record
 from fauna.session.client_info import ClientInfo
+from fauna.session.cluster_ddl import run_on_cluster
 from fauna.session.instance.instance import Instance
+from fauna.session.server_ddl import LOCK_WAIT_S
 from fauna.session.session import Session
 from fauna.shard.engine_errors import UniqueViolation
 
@@ -29,14 +28,12 @@ class ClusterAuditTable:
         self._storage = instance.storage
         self._node = node % _IDS_PER_US
 
-    def define(self, wait_s: float = table.LOCK_WAIT_S) -> None:
-        text, cluster = table.missing_ddl(self._storage.catalog, self._instance.settings.audit_retention), self._instance.cluster
-        assert cluster is not None
+    def define(self, wait_s: float = LOCK_WAIT_S) -> None:
+        text = table.missing_ddl(self._storage.catalog, self._instance.settings.audit_retention)
         if text is not None:
             with self._session() as session:
                 session.variables.values["lock_wait_timeout"] = int(wait_s)
-                for each in ("CREATE DATABASE IF NOT EXISTS fauna", text):
-                    cluster.define(session, parse(each), partial(plan_ddl, context=table.server_context()))
+                run_on_cluster(session, text)
 
     def placed(self, row: table.Row, shards: Collection[int]) -> tuple[int, table.Row] | None:
         stored = (self._id(cast(int, row[0])), *row[1:])

@@ -9,6 +9,7 @@ import asyncio
 import contextlib
 import signal
 import ssl
+from contextlib import closing
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -52,10 +53,12 @@ from fauna.server.standalone import describe_ports, first_start, prepare_process
 from fauna.server.web_front_end import Membership, start_web
 from fauna.session.audit.rules import rules_of
 from fauna.session.client_info import ClientInfo
+from fauna.session.cluster_ddl import run_on_cluster
 from fauna.session.events.scheduler import EventScheduler
 from fauna.session.instance.instance import Instance, start_archiving, start_auditing, started_witness
 from fauna.session.long_planning import supervise_planning
 from fauna.session.privileges.visible_changes import VisibleChanges
+from fauna.session.server_ddl import configured_ddl
 from fauna.session.session import Session
 from fauna.session.variable_definitions import SERVER_VERSION
 from fauna.settings import Settings
@@ -164,6 +167,7 @@ async def _serve(
     if settings.checkpoint_target and settings.checkpoint_interval:
         instance.witness = started_witness(settings, instance.checkpoints)
     instance.audit.table = ClusterAuditTable(instance, node_number)
+    await asyncio.to_thread(_store_retention, instance, settings.history_retention)
     await asyncio.to_thread(start_auditing, instance.audit, instance.variables)
     globals_.on_change = lambda: instance.audit.apply(rules_of(instance.variables.values))
 
@@ -227,3 +231,11 @@ def _claim_if_new(path: Path) -> None:
         must_be_writable(path)
         must_hold_no_other_database(path)
         mark_cache(path)
+
+
+def _store_retention(instance: Instance, retention: str) -> None:
+    if text := configured_ddl(instance.storage.catalog, retention):
+        with closing(Session(instance, ClientInfo(0, "root", "localhost", None))) as session:
+            session.current_scope()
+            session.new_context(storing=True)
+            run_on_cluster(session, text)

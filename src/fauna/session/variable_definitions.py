@@ -12,6 +12,7 @@ from functools import lru_cache
 from typing import Any, Final
 
 from fauna.catalog.charsets import COLLATIONS_BY_ID, must_charset, must_collation
+from fauna.catalog.retention import FOREVER, retention_of
 from fauna.errors import error
 from fauna.nodes import immutable
 from fauna.plan.context import current
@@ -278,6 +279,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("ft_boolean_syntax", _FT_OPERATORS, "global", _one_of(_FT_OPERATORS)),
     Variable("ft_query_expansion_limit", 20, "global", read_only=True),
     Variable("ft_stopword_file", "(built-in)", "global", read_only=True),
+    Variable("history_retention", FOREVER, "global", lambda _, value: retention_of(str(value))),
     Variable("ft_min_word_len", 4, "global", read_only=True),  # MyISAM's
     Variable("ft_max_word_len", 84, "global", read_only=True),
     Variable("general_log", False, "global", _only(False, _boolean)),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Final
 
@@ -29,10 +29,12 @@ class GlobalVariables:
     """The server's global values; shared by all sessions, changed by SET GLOBAL.
 
     system_zone  the name under which sessions use the zone SYSTEM
+    stored       reads the variables that the catalog holds
     """
 
     def __init__(self, overrides: Mapping[str, Value] | None = None) -> None:
         self.system_zone = "SYSTEM"
+        self.stored: dict[str, Callable[[], Value]] = {}
         self.values: dict[str, Value] = {v.name: v.default for v in VARIABLES.values()}
         self.values.update(overrides or {})
 
@@ -153,6 +155,8 @@ class SessionVariables:
 
     def _seen(self, name: str, value: Value) -> Value:
         """Return the value, converted to the session's time zone if it is a time."""
+        if name in self._globals.stored:
+            return self._globals.stored[name]()
         return as_of_shown(value, self.values["time_zone"]) if name == "system_versioning_asof" else value
 
     def set(self, name: str, value: Value) -> None:

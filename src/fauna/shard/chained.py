@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Protocol
 
 from fauna import native
 from fauna.metrics.engine_counters import Paging
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
+from fauna.shard.interrupt import Watch
 from fauna.shard.reading_blocks import Chain
 from fauna.shard.row_versions import Past, Pruning
 from fauna.shard.shadow import FilledShadow, Shadow, ShadowPlan
@@ -69,6 +71,26 @@ class ChainedShard(Shard, Protocol):
 
     def filled_shadow(self, plan: ShadowPlan, terms: TransactionOptions) -> FilledShadow:
         """Begin a shadow table without a source. `terms` are those of its batches."""
+        ...
+
+    def disk_bytes(self) -> int:
+        """Return the size of all the shard's files."""
+        ...
+
+    def freeing(self) -> AbstractContextManager[None]:
+        """Let work that is going to free space use the disk's reserve."""
+        ...
+
+    def make_room(self) -> None:
+        """Restart the WAL if that is due, for a writer that must not outrun the background thread."""
+        ...
+
+    def empty_wal(self) -> None:
+        """Return the space of the WAL, unless queries or a large transaction keep using it."""
+        ...
+
+    def shrink(self, stop: Callable[[], bool], report: Callable[[float], None], watch: Watch | None) -> None:
+        """Return the file's free pages to the file system. `report` gets the fraction that is done."""
         ...
 
     def is_in_use(self, name: str) -> bool:

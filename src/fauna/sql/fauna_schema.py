@@ -2,6 +2,7 @@
 
     fauna.shards        each shard's slots, rows, bytes and commit position
     fauna.follower      on a follower, each shard's progress and the source; otherwise empty
+    fauna.history_usage what the history of each table costs, also of dropped ones
     fauna.policies      the row policies of all tables
     fauna.statements    counts and latencies of this server's statements, by digest
     fauna.checkpoints   the latest signed checkpoints of the chains, oldest first
@@ -105,6 +106,15 @@ COLUMNS: Final[dict[str, tuple[ResultColumn, ...]]] = {
         ("user", varchar(255)),
         ("transaction", varchar(128)),
         nullable=("key", "before", "after"),
+    ),
+    "history_usage": _columns(
+        "history_usage",
+        ("database", _NAME),
+        ("table", _NAME),
+        ("dropped", BOOL_TYPE),
+        ("retention", varchar(32)),
+        ("changes", BIGINT_TYPE),
+        ("bytes", BIGINT_TYPE),
     ),
     "policies": _columns(
         "policies",

@@ -5,9 +5,7 @@ from __future__ import annotations
 from hashlib import sha256
 from typing import Final
 
-from fauna.catalog.lineage import lineage, successors
-from fauna.catalog.schema import Table
-from fauna.catalog.sqlite.store import load_tables
+from fauna.catalog import retention_history
 from fauna.chain.encoding import (
     DELETE,
     INSERT,
@@ -23,7 +21,7 @@ from fauna.chain.encoding import (
 )
 from fauna.chain.merkle import Frontier
 from fauna.errors import FaunaError
-from fauna.sqltypes import Stored
+from fauna.sqltypes import Row
 from fauna.verification.sums import Hashes, Sums, row_hash
 
 CATALOG: Final = b"catalog_entries"
@@ -35,7 +33,7 @@ class FoldedChanges:
 
     tables      the sums by UTF-8 table name
     schema      (height, time, statement) of each DDL statement
-    retentions  (time, table id, lineage, new retention or None if dropped) of each creation, drop and change of retention
+    retentions  the changes of tables and databases that decide about retention
     frontier    the Merkle frontier over the changes of the latest block
     defines     whether the latest block contains DDL
     """
@@ -44,14 +42,14 @@ class FoldedChanges:
         self._hashes = hashes
         self.tables: dict[bytes, Sums] = {}
         self.schema: list[tuple[int, int, str]] = []
-        self.retentions: list[tuple[int, int, int, str | None]] = []
+        self.retentions: list[retention_history.Change] = []
         self.frontier = Frontier()
         self.defines = False
         self._height = self._time_us = self._weight = 0  # of the latest block
         self._touched: list[Sums] = []
         self._catalog = Sums()
-        self._were: list[Table] = []
-        self._are: list[Table] = []
+        self._were: list[Row] = []
+        self._are: list[Row] = []
 
     def begin(self, height: int, time_us: int) -> None:
         """Start a block. Call `end` even if it cannot be read completely."""
@@ -117,17 +115,13 @@ class FoldedChanges:
 
     def _record_definitions(self, encoded: bytes) -> None:
         change = decode_change(encoded)
-        self._were += _tables_in(change.row_before)
-        self._are += _tables_in(change.row_after)
+        self._were += _readable(change.row_before)
+        self._are += _readable(change.row_after)
 
     def _end_retentions(self) -> None:
         if not self._were and not self._are:
             return  # as in almost every block
-        were, are = {each.id: each.retention for each in self._were}, {each.id: each.retention for each in self._are}
-        lineages = {each.id: lineage(each) for each in self._were + self._are} | successors(self._were, self._are)
-        for number, first in lineages.items():
-            if are.get(number) != were.get(number):
-                self.retentions.append((self._time_us, number, first, are.get(number)))
+        self.retentions += retention_history.changes_of(self._time_us, self._were, self._are)
         self._were.clear()
         self._are.clear()
 
@@ -153,9 +147,9 @@ class FoldedChanges:
             sums.pruned_height, sums.pruned_us, sums.pruned_reset = self._height, self._time_us, 0
 
 
-def _tables_in(row: tuple[Stored, ...] | None) -> list[Table]:
-    """Return the table that a catalog row defines, if it defines one and can be read."""
+def _readable(row: Row | None) -> list[Row]:
+    """Return a catalog row in a list, if it defines a table or a database and can be read."""
     try:
-        return load_tables([row])
+        return [row] if row and retention_history.changes_of(0, [], [row]) else []
     except AttributeError, LookupError, TypeError, ValueError, FaunaError:
         return []  # reported when the catalog is read

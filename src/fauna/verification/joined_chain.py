@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Set
 from dataclasses import dataclass
 
+from fauna.catalog import retention_history
 from fauna.verification.fold import BUCKETS, Forest
 from fauna.verification.sums import P, Sums, TableSums
 from fauna.verification.work import Folded
@@ -45,7 +46,7 @@ class JoinedChain:
         self.roots: dict[int, bytes] = {}
         self.changes = 0
         self.schema: list[tuple[int, int, str]] = []
-        self.retentions: list[tuple[int, int, int, str | None]] = []
+        self.retentions: list[retention_history.Change] = []
         self.pairs: dict[int, list[int]] = {}
         self.damaged: set[int] = set()
 

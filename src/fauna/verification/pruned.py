@@ -6,55 +6,12 @@ changes may have been pruned by now, and the pruned changes show what `fauna_pru
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
-from typing import Any, Final
+from collections.abc import Iterator, Sequence
+from typing import Any
 
-from fauna.catalog.retention import limit_us
+from fauna.catalog.retention_history import RetentionHistory
 from fauna.clock import shown
 from fauna.verification.sums import TableSums
-
-_SLACK_US: Final = 60_000_000
-"""The time after its commit for which a DDL statement may still be unknown to a running prune."""
-
-
-class RetentionHistory:
-    """The retention history of all tables, built from `Fold.retentions` of the first shard in chain order."""
-
-    def __init__(self, changes: Iterable[tuple[int, int, int, str | None]]) -> None:
-        self._by_id: dict[int, list[tuple[int, str | None]]] = {}
-        self._by_lineage: dict[int, list[tuple[int, str | None]]] = {}
-        self._lineages: dict[int, int] = {}
-        for time_us, number, lineage, retention in changes:
-            self._by_id.setdefault(number, []).append((time_us, retention))
-            self._lineages[number] = lineage
-            known = self._by_lineage.setdefault(lineage, [])
-            if retention is not None and (not known or known[-1][1] != retention):
-                known.append((time_us, retention))
-
-    def limit_us(self, number: int, now_us: int) -> int:
-        """Return the time up to which the table's changes may have been pruned by now, or 0 if none may."""
-        changes = self._by_id.get(number, [])
-        limit = _highest_limit_us(changes, now_us)
-        if len(changes) > 1 and changes[-1][1] is None:
-            # An ended table id is pruned at once, by its lineage's retention. Earlier releases applied its own last retention.
-            ended_us, own_us = changes[-1][0], limit_us(changes[-2][1] or "", now_us)
-            if ended_us <= max(own_us, *(_highest_limit_us(each, now_us) for each in self._retentions_after(number))):
-                return max(limit, ended_us)
-        return limit
-
-    def _retentions_after(self, number: int) -> Iterator[list[tuple[int, str | None]]]:
-        """Yield the retentions of a table id's lineage, and of the lineages that continued it."""
-        lineage = self._lineages[number]
-        yield self._by_lineage[lineage]
-        while (following := self._lineages.get(lineage, 0)) > lineage:
-            lineage = following
-            yield self._by_lineage[lineage]
-
-
-def _highest_limit_us(changes: Sequence[tuple[int, str | None]], now_us: int) -> int:
-    """Return the highest limit that any of these consecutive retentions reached while it applied."""
-    ends = [min(now_us, time_us + _SLACK_US) for time_us, _ in changes[1:]] + [now_us]
-    return max([limit_us(retention or "", end_us) for (_, retention), end_us in zip(changes, ends, strict=False)], default=0)
 
 
 def number_of(table: str) -> int:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from fauna.catalog.retention_history import RetentionHistory
 from fauna.clock import SystemClock
 from fauna.verification import pruned
 from fauna.verification.scope import Scope
@@ -14,7 +15,7 @@ from fauna.verification.sums import TableSums
 
 def check_retention(scope: Scope, shards: Mapping[int, ShardResults], now_us: int | None) -> None:
     """Check the pruned changes against the retention at `now_us` (None: the system time)."""
-    terms = pruned.RetentionHistory(shards[0].chain.retentions) if 0 in shards else None
+    terms = RetentionHistory(shards[0].chain.retentions) if 0 in shards else None
     latest_us = max([shard.chain.states[shard.height].time_us for shard in shards.values()], default=0)
     # Use the current time, not the start time: a server may have pruned meanwhile.
     now_us = max(SystemClock().utc_us() if now_us is None else now_us, latest_us)

@@ -17,6 +17,7 @@ from typing import Any, Final
 
 import apsw
 
+from fauna.catalog import retention_history
 from fauna.chain.encoding import block_hash, decode_header, genesis
 from fauna.chain.merkle import Frontier
 from fauna.chain.packing import IN_PARTS
@@ -80,7 +81,7 @@ class Folded:
     named: int
     pairs: dict[int, list[int]]
     schema: list[tuple[int, int, str]]
-    retentions: list[tuple[int, int, int, str | None]]
+    retentions: list[retention_history.Change]
     changes: int
     blocks: int
     parts: int

@@ -160,7 +160,7 @@ class TestDiskFull:
     ) -> None:
         rows = [(row, row) for row in range(10, 5_000)]
         with monkeypatch.context() as patched:
-            patched.setattr(os, "fstatvfs", lambda descriptor: SimpleNamespace(f_bavail=100, f_frsize=4096))
+            patched.setattr(os, "fstatvfs", lambda descriptor: SimpleNamespace(f_blocks=10_000, f_bavail=100, f_frsize=4096))
             shard.engine.maintain()
             actor = Actor(shard, RC)
             actor.statements.write_many("INSERT INTO t1 VALUES (?, ?)", rows)

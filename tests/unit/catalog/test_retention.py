@@ -19,7 +19,7 @@ def us(text: str) -> int:
     [
         ("90 days", "90 days"), ("1 DAY", "1 day"), ("1 days", "1 day"), (" 12  Months ", "12 months"), ("2 week", "2 weeks"),
         ("30 seconds", "30 seconds"), ("5 minutes", "5 minutes"), ("007 hours", "7 hours"), ("1 year", "1 year"),
-        ("forever", ""), ("FOREVER", ""), ("", ""), ("  ", ""),
+        ("forever", "forever"), ("FOREVER", "forever"), ("", ""), ("  ", ""),
     ],
 )  # fmt: skip
 def test_what_is_kept_of_what_is_written(written: str, kept: str) -> None:

@@ -1,5 +1,5 @@
 // The History screen: transactions, newest first, each with its changes.
-import { ChevronDown, ChevronRight, History, ShieldCheck, Undo2 } from "lucide-preact";
+import { ChevronDown, ChevronRight, HardDrive, History, ShieldCheck, Undo2 } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { database, lacks, listTables } from "../lib/catalog";
 import { useLoad } from "../lib/hooks";
@@ -11,6 +11,7 @@ import { Diff, keyText } from "../ui/Diff";
 import { Await, Badge, bind, Button, Code, Empty, Field, Page, When } from "../ui/kit";
 import { type Commit, loadChanges, loadCommits, summary } from "./commits";
 import { previewUndo, prove } from "./undo";
+import { Usage } from "./Usage";
 import { UtcNote } from "./UtcNote";
 
 const PAGE = 50;
@@ -84,7 +85,7 @@ function Changes({ commit }: { commit: Commit }) {
 }
 
 export default function HistoryScreen() {
-  const { table: tableName, user, open } = params.value;
+  const { table: tableName, user, open, usage } = params.value;
   const [since, until] = [timeParam(params.value.since), timeParam(params.value.until)];
   const db = database.value;
   const missing = lacks("history");
@@ -123,8 +124,14 @@ export default function HistoryScreen() {
     ...(tables.value ?? []).filter((each) => !each.isView).map((each) => each.name),
     ...(table?.slice(1) ?? []),
   ]);
+  const usageButton = (
+    <Button icon={HardDrive} aria-pressed={Boolean(usage)} onClick={() => setParams({ usage: usage ? undefined : "1" }, true)}>
+      {t("Disk space")}
+    </Button>
+  );
   return (
-    <Page title={t("History")}>
+    <Page title={t("History")} actions={usageButton}>
+      {usage && <Usage />}
       <div class="fields">
         <Field label={t("Table")}>
           <select {...bind(tableName ?? "", (chosen) => setParams({ db, table: chosen || undefined }))}>

@@ -612,4 +612,12 @@ export default {
   "Choose its end": "选择其结束时刻",
   "Some runs have problems; see the list below.": "部分备份记录有问题，见下方列表。",
   "Session ended": "会话已结束",
+  "Disk space": "磁盘空间",
+  "What history costs": "历史占用的空间",
+  Compact: "压缩",
+  "Kept for": "保留期",
+  Changes: "变更",
+  dropped: "已删除",
+  "This removes the history that is older than its retention, packs the rest and shrinks the files.":
+    "删除超过保留期的历史，打包其余历史，并缩小文件。",
 } as Record<string, string>;

@@ -146,8 +146,8 @@ def _dump(definition: dict[str, Any]) -> str:
 
 
 def _database_json(database: Database) -> dict[str, Any]:
-    generation = {"generation": database.generation} if database.generation else {}
-    return {"collation": database.collation, "comment": database.comment, **generation}
+    optional = {"generation": database.generation, "retention": database.retention}
+    return {"collation": database.collation, "comment": database.comment} | {key: each for key, each in optional.items() if each}
 
 
 def _relation_json(relation: Relation) -> dict[str, Any]:
@@ -314,6 +314,7 @@ def load(meta: tuple[int, int], rows: Iterable[tuple[str, str, str, str]]) -> Ca
             routines.get(("function", name), {}),
             of_databases.get(name, {}),
             saved.get("generation", 0),
+            saved.get("retention", ""),
         )
         for name, (saved, of_database) in databases.items()
     }
@@ -329,7 +330,7 @@ def with_entries(catalog: Catalog, entries: Iterable[Entry]) -> Catalog:
         if kind == "slots":
             catalog = catalog.with_slots(SlotMap.from_json(saved) if saved is not None else ONE_SHARD)
         elif kind == "database" and saved is not None:
-            catalog = catalog.with_database(replace(database or Database(schema), **{"generation": 0, **saved}))
+            catalog = catalog.with_database(replace(database or Database(schema), **{"generation": 0, "retention": "", **saved}))
         elif database is None:
             continue
         elif kind == "database":

@@ -8,7 +8,8 @@ from typing import Final
 
 from fauna.catalog.expressions import names_in
 from fauna.catalog.foreign_keys import is_self_reference
-from fauna.catalog.schema import Check, Column, DroppedColumn, Table
+from fauna.catalog.retention import FOREVER, table_retention
+from fauna.catalog.schema import Catalog, Check, Column, DroppedColumn, Table
 from fauna.catalog.sqlite.columns import storage_class
 from fauna.catalog.sqlite.encrypted_columns import json_check, key_columns
 from fauna.ddl.ddl_work import DdlWork
@@ -74,9 +75,9 @@ def with_dropped(table: Table, dropped: Sequence[Column]) -> Table:
     return replace(table, dropped_columns=(*table.dropped_columns, *added))
 
 
-def must_purge(table: Table, *, requested: bool) -> bool:
+def must_purge(catalog: Catalog, table: Table, *, requested: bool) -> bool:
     """Tell whether to rebuild the table to remove the values of its dropped columns.
 
     A retention period promises that old values go, but pruning never reaches those that current rows hold."""
     count = len(table.dropped_columns)
-    return count > DROPPED_COLUMNS_MAX or count > 0 and (requested or bool(table.retention))
+    return count > DROPPED_COLUMNS_MAX or count > 0 and (requested or table_retention(catalog, table) != FOREVER)

@@ -65,7 +65,7 @@ def apply(
     may_drop = not dropped or not (ignore or force or purge) and instant_drop.may_stay(work, old, new, dropped)
     in_place = not skips and may_drop and _in_place(work, instant_drop.without(old, dropped), new, renames)
     new = instant_drop.with_dropped(new, dropped) if in_place else new
-    force = force or instant_drop.must_purge(new, requested=purge)
+    force = force or instant_drop.must_purge(work.catalog, new, requested=purge)
     # A change stream names rows by their primary key, so it must repeat them under a new one, as it does after a copy.
     force = force or _key_columns(old) != _key_columns(new)
     if in_place and not force and not _prefers_copy(work, old, new):

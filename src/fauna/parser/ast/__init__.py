@@ -990,6 +990,7 @@ class CreateDatabase(Statement):
     charset: str | None = None
     collation: str | None = None
     comment: str | None = None
+    retention: str | None = None
 
 
 @immutable
@@ -998,6 +999,7 @@ class AlterDatabase(Statement):
     charset: str | None = None
     collation: str | None = None
     comment: str | None = None
+    retention: str | None = None
 
 
 @immutable

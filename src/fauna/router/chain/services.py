@@ -6,7 +6,7 @@ import asyncio
 import ssl
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any, Final, cast
@@ -25,6 +25,7 @@ from fauna.router.shards.groups import ShardGroups
 from fauna.session.instance.chain_services import ChainServices
 from fauna.session.instance.instance import Instance
 from fauna.shard.interrupt import Watch
+from fauna.txn.history_space import Compacted, Report, Usage
 from fauna.txn.retention import PrunedTable
 
 _POLL_S: Final = 0.1
@@ -99,16 +100,27 @@ class ClusterChain(ChainServices):
 
     def prune_now(self, watch: Watch) -> list[PrunedTable]:
         """Prune on every node, and report each shard's table once."""
+        found = {tuple(each[:3]): PrunedTable(*each) for each in self._on_every_node("prune", watch)}
+        return list(found.values())
+
+    def compact(self, watch: Watch, report: Report) -> list[Compacted]:
+        """Compact the history on every node, and report each shard once."""
+        report("Compacting the history of the data nodes", 0.0)
+        return list({each[0]: Compacted(*each) for each in self._on_every_node("compact", watch)}.values())
+
+    def usage(self) -> list[Usage]:
+        """Return what the history costs on one node of each shard."""
+        self.past.settle(self.past.now_us())
+        return [Usage(*each) for shard in self._shards() for each in shard.ledgers.call("usage")]
+
+    def _on_every_node(self, call: str, watch: Watch) -> Iterator[Any]:
         self.past.settle(self.past.now_us(), watch.stop_reason)
-        found: dict[object, PrunedTable] = {}
         for ledgers in [shard.ledgers for shard in self._shards()]:
             for member in ledgers.members():
                 try:
-                    pruned = ledgers.once_started(member, "prune", stop=watch.stop_reason)
+                    yield from ledgers.once_started(member, call, stop=watch.stop_reason)
                 except Unreachable as problem:
                     raise error("LEDGER_LOST", member, problem) from None
-                found |= {tuple(each[:3]): PrunedTable(*each) for each in pruned}
-        return list(found.values())
 
     def await_copies(self) -> None:
         """Wait briefly for table copies, so that the client's next statement is not in a gap. A ledger may hang meanwhile."""

@@ -3,24 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
-from typing import TYPE_CHECKING, Any, Final, NoReturn, Protocol
+from typing import Any, Final, Protocol
 
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.retention import limit_us, retention_of
 from fauna.catalog.schema import Catalog, Table
-from fauna.ddl.plan_ddl import plan_ddl
-from fauna.parser import parse
 from fauna.session.audit.record import Record
+from fauna.session.server_ddl import LOCK_WAIT_S, run_locally
 from fauna.shard.shard import Isolation, TransactionOptions, waited
 from fauna.sql import fauna_schema
 from fauna.sqltypes import Stored
 from fauna.txn.storage import Storage
 
-if TYPE_CHECKING:
-    from fauna.ddl.planned import DdlContext
-
 NAME: Final = "audit"
-LOCK_WAIT_S: Final = 50.0
 _DEFINITION: Final = """
 CREATE TABLE IF NOT EXISTS fauna.audit (
     id BIGINT NOT NULL PRIMARY KEY, time DATETIME(6) NOT NULL, user VARCHAR(128) NOT NULL, host VARCHAR(255) NOT NULL,
@@ -107,7 +102,7 @@ class LocalAuditTable:
     def define(self, wait_s: float = LOCK_WAIT_S) -> None:
         text = missing_ddl(self._storage.catalog, self._retention)
         if text is not None:
-            _run(self._storage, text, wait_s)
+            run_locally(self._storage, text, wait_s)
 
     def placed(self, row: Row, shards: Collection[int]) -> tuple[int, Row] | None:
         return placed(self._storage.catalog, row, shards, self._storage.clock.next_us)
@@ -134,25 +129,6 @@ class LocalAuditTable:
                 _change(storage, shard, deletion(table), found)
 
 
-def _run(storage: Storage, text: str, wait_s: float) -> None:
-    from fauna.session.ddl.on_shards import run_on_shards
-
-    transaction = storage.engine.begin_exclusive(TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=wait_s))
-
-    def define() -> None:
-        transaction.lock()
-        plan = plan_ddl(parse(text), storage.catalog, server_context())
-        transaction.published = lambda: storage.publish(plan.catalog)
-        run_on_shards(storage, transaction, plan, range(len(storage.shards)))
-
-    try:
-        waited(define)
-        transaction.commit().wait()
-    except BaseException:
-        transaction.rollback()
-        raise
-
-
 def _change(storage: Storage, shard: int, sql: str, rows: Sequence[Sequence[Any]]) -> None:
     transaction = storage.engine.begin(TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=LOCK_WAIT_S))
     try:
@@ -162,14 +138,3 @@ def _change(storage: Storage, shard: int, sql: str, rows: Sequence[Sequence[Any]
     except BaseException:
         transaction.rollback()
         raise
-
-
-def server_context() -> DdlContext:
-    """Return a planning context for DDL without expressions."""
-
-    from fauna.ddl.planned import DdlContext
-
-    def unasked(*arguments: object) -> NoReturn:
-        raise AssertionError("the definition has no expressions")
-
-    return DdlContext(None, unasked, unasked, unasked, unasked, unasked, unasked, of_server=True)

@@ -5,7 +5,6 @@ It is the comment of the database `fauna` in the catalog, which the chain of eve
 
 from __future__ import annotations
 
-from functools import partial
 from hashlib import sha256
 from typing import TYPE_CHECKING, Final
 
@@ -13,11 +12,9 @@ from fauna.access.privileges import RequiredPrivilege
 from fauna.chain import checkpoint
 from fauna.chain.document import ProofError
 from fauna.clock import shown
-from fauna.ddl.plan_ddl import plan_ddl
 from fauna.errors import SqlError, error, unsupported
-from fauna.parser import parse
 from fauna.result import Result
-from fauna.session.audit.table import server_context
+from fauna.session.cluster_ddl import run_on_cluster
 from fauna.session.privileges.check import must_hold
 from fauna.sql.fauna_schema import SCHEMA
 from fauna.sqltypes import ResultColumn, datetime_type, varchar
@@ -59,5 +56,4 @@ def _record(session: State, text: str) -> None:
     if not signed.database.isalnum():
         raise error("WRONG_ARGUMENTS", "fauna.origin")
     comment = ",".join([signed.database, shown(signed.made_us), signed.key_id, sha256(signed.signed_bytes()).hexdigest()])
-    for each in (f"CREATE DATABASE IF NOT EXISTS {SCHEMA}", f"ALTER DATABASE {SCHEMA} COMMENT '{comment}'"):
-        cluster.define(session, parse(each), partial(plan_ddl, context=server_context()))
+    run_on_cluster(session, f"ALTER DATABASE {SCHEMA} COMMENT '{comment}'")

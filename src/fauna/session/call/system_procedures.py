@@ -28,7 +28,8 @@
     fauna.backup_stop()                   stop, leaving the backup as it was
     fauna.archive_status()                report on the server's automatic backup
 
-    fauna.prune()                         remove history older than SYSTEM_VERSIONING_RETENTION now
+    fauna.prune()                         remove the history that is older than its retention now
+    fauna.compact()                       prune, pack the rest of the history, and shrink the files
 
     fauna.changes(…)                      committed changes (see change_streams)
     fauna.history(…)                      the versions of a row
@@ -45,7 +46,7 @@ paths refer to the server's disk.  An argument in brackets may be NULL.
 
 Each procedure requires the global privilege listed in `_PROCEDURES`, or EXECUTE on that procedure.
 
-KILL QUERY and max_statement_time stop verify() and prune(); history that is already pruned stays pruned.  verify() does not
+KILL QUERY and max_statement_time stop verify(), prune() and compact(); what is done stays done.  verify() does not
 block writers.  When finished, it returns a row for each finding, each note and each intact shard.
 """
 
@@ -236,6 +237,28 @@ def _prune(session: State) -> Result:
     return Result(_PRUNED_COLUMNS, iter(rows), status=session.status, ready=True)
 
 
+def _compact(session: State) -> Result:
+    from fauna.txn.history_space import Compacted, compact
+
+    instance, watch, connection_id = session.instance, session.watch, session.client.connection_id
+    session.transactions.must_be_ordinary()
+
+    def report(step: str, done: float) -> None:
+        instance.sessions.progress[connection_id] = step, round(100 * done, 3)
+
+    try:
+        if instance.chain is not None:
+            rows = instance.chain.compact(watch, report)
+        else:
+            rows = compact(None, instance.storage.shards, lambda: watch.stop_reason() is not None, report, watch)
+    finally:
+        instance.sessions.progress.pop(connection_id, None)
+    if (reason := watch.stop_reason()) is not None:
+        raise reason
+    columns = tuple([ResultColumn(name, BIGINT_TYPE, False) for name in Compacted._fields])
+    return Result(columns, iter([(*row,) for row in rows]), status=session.status, ready=True)
+
+
 _PROCEDURES: Final = {
     "backup": _Procedure("SUPER", (str, int, str, str), backup.start, optional=3),
     "backup_status": _Procedure("SUPER", (), backup.status),
@@ -247,6 +270,7 @@ _PROCEDURES: Final = {
     "chain_heads": _Procedure("REPLICATION SLAVE", (int, int), blocks.chain_heads, optional=2),
     "checkpoint": _Procedure("SUPER", (), proofs.make_checkpoint),
     "checkpoint_key": _Procedure(ANYBODY, (), proofs.show_key),
+    "compact": _Procedure("DELETE HISTORY", (), _compact),
     "consistency": _Procedure("SELECT", (str,), proofs.prove_consistency),
     "origin": _Procedure("SELECT", (str,), origin.origin, optional=1),
     "prune": _Procedure("DELETE HISTORY", (), _prune),

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from fauna.changes.reader import ChangeSource
     from fauna.follow.consistent_cut import Cuts
     from fauna.shard.chained import ChainedShard
+    from fauna.txn.history_space import Compacted, Report, Usage
 
 
 class ChainServices:
@@ -60,6 +61,17 @@ class ChainServices:
 
     def prune_now(self, watch: Watch) -> list[PrunedTable]:
         return self.retention.prune(stop=lambda: watch.stop_reason() is not None, watch=watch)
+
+    def usage(self) -> list[Usage]:
+        from fauna.txn.history_space import usage
+
+        return usage(self.retention, self._storage.shards)
+
+    def compact(self, watch: Watch, report: Report) -> list[Compacted]:
+        from fauna.txn.history_space import compact
+
+        retention = None if self._storage.read_only else self.retention  # a follower does not prune
+        return compact(retention, self._storage.shards, lambda: watch.stop_reason() is not None, report, watch)
 
     def index(self) -> None:
         """Start indexing blocks into row versions while the shards are idle."""

@@ -18,6 +18,7 @@ from fauna.access.secrets.column_secrets import ColumnSecrets
 from fauna.access.secrets.hashed_text import Cost
 from fauna.access.secrets.hashes import Hashing
 from fauna.access.secrets.master_key import master_key_of
+from fauna.catalog.retention import FOREVER, server_retention
 from fauna.catalog.schema import Table
 from fauna.changes import chain_rows
 from fauna.clock import HybridClock, SystemClock
@@ -43,6 +44,7 @@ from fauna.session.instance.trouble import Trouble
 from fauna.session.instance.verifier import Verifier
 from fauna.session.plan_cache import PlanCache
 from fauna.session.sequences import Sequences
+from fauna.session.server_ddl import configured_ddl, run_locally
 from fauna.session.status.current_names import CurrentNames
 from fauna.session.variables import GlobalVariables
 from fauna.settings import Settings
@@ -143,6 +145,7 @@ class Instance:
                 "open_files_limit": max(getrlimit(RLIMIT_NOFILE)[0], 0),
             }
         )
+        self.variables.stored["history_retention"] = lambda: server_retention(storage.catalog)
         self.plans = PlanCache(settings.plan_cache_size)
         self.numbers: Numbers = Numbers(storage)
         known = PasswordCache(directory.path / KNOWN_PASSWORDS, self._sealing_key)
@@ -219,10 +222,24 @@ class Instance:
                 raise
         if instance.storage.has_coordinator:
             instance.mover.resume()
-        if instance.chain is not None and settings.retention_interval:
-            instance.chain.prune(settings.retention_interval)
+        if not as_cache:
+            try:
+                instance.start_retention()
+            except BaseException:
+                instance.close()
+                raise
         instance.start_background()
         return instance
+
+    def start_retention(self) -> None:
+        """Store the setting `history_retention`, if it is given, and begin to prune."""
+        if text := configured_ddl(self.storage.catalog, self.settings.history_retention):
+            with self.storage.engine.space.freeing():
+                run_locally(self.storage, text)
+        if (retention := server_retention(self.storage.catalog)) != FOREVER:
+            logging.getLogger("fauna").info("history_retention is '%s': older history is removed", retention)
+        if self.chain is not None and self.settings.retention_interval:
+            self.chain.prune(self.settings.retention_interval)
 
     def follow(self, address: Address) -> None:
         """Start applying the commits of the server at `address`."""

@@ -7,6 +7,7 @@ UPDATE and DELETE have plans: see `run_plans`.
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 from typing import Any, Final, NamedTuple
@@ -47,6 +48,7 @@ _FILLED = (*DDL_STATEMENTS, ast.Show, ast.Explain, ast.LoadData)
 # Statements that keep the last statement's warnings, unless an expression of theirs reads a table.
 _WITHOUT_TABLES: Final = frozenset({ast.SetStatement, ast.SetForStatement, ast.Do, ast.Use})
 # Statements that `read_only` stops if the transaction has written.  A prepared XA transaction can always be committed.
+_FREEING: Final = (ast.DropTable, ast.DropDatabase, ast.TruncateTable)
 _COMMITS: Final = frozenset({ast.Commit, ast.XaPrepare, ast.XaCommit})
 _ID_DIGITS_MAX: Final = 18
 Run = Callable[[State, Any], Result | LocalInfile]
@@ -180,6 +182,8 @@ def _commit_before_refused(session: State, statement: ast.Statement, kind: Kind)
 
 
 def _sets_only_retention(statement: ast.Statement) -> bool:
+    if isinstance(statement, ast.AlterDatabase):
+        return statement.retention is not None and statement == ast.AlterDatabase(statement.name, retention=statement.retention)
     if not isinstance(statement, ast.AlterTable) or statement.ignore or len(statement.actions) != 1:
         return False
     (action,) = statement.actions
@@ -258,7 +262,9 @@ def _define(session: State, statement: ast.Statement) -> Result:
         statement = replace(statement, if_exists=True)  # type: ignore[call-arg]
     if dumped_system_tables.defines(session, statement):
         return dumped_system_tables.skip_dump_ddl(session, statement)
-    result = session.guarded(lambda: run_ddl.run(session, statement))  # it may run a SELECT
+    frees = isinstance(statement, _FREEING) or _sets_only_retention(statement)
+    with session.storage.engine.space.freeing() if frees else nullcontext():
+        result = session.guarded(lambda: run_ddl.run(session, statement))  # it may run a SELECT
     if isinstance(statement, ast.DropTable):
         from fauna.session.statements import lock_tables
 

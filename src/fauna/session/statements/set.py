@@ -29,6 +29,7 @@ from fauna.sqltypes import Kind, MustMove
 AUDIT: Final = "server_audit_"
 # Variables that neither plans nor functions depend on; a dump sets them for each table.
 _OF_NO_PLAN = frozenset({"character_set_results", "sql_quote_show_create"})
+_RETENTION: Final = "history_retention"
 _READING: Final = frozenset(stop_words.TABLE_VARIABLES)  # checking their values reads a table
 _Saved = tuple[dict[str, Any], dict[str, Any]]
 _Item = ast.SetNames | ast.SetUserVariable | ast.SetSystemVariable
@@ -43,7 +44,7 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
     names = [item.name.lower() for item in system]
     audits = bool([name for name in names if name.startswith(AUDIT)])
     is_global = "GLOBAL" in [item.scope for item in system]
-    if (audits or is_global and session.instance.node is not None) and session.statement.inline:
+    if (audits or _RETENTION in names or is_global and session.instance.node is not None) and session.statement.inline:
         raise MustMove
     session.set_count += 1
     before = _saved(session)
@@ -59,6 +60,8 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
         if commits:
             table_access.check_commit(session)
             ticket = session.transactions.commit()
+        if _RETENTION in new_globals:
+            _store_retention(session, new_globals.pop(_RETENTION))
         old_globals = {name: session.instance.variables.values[name] for name in new_globals}
         assign_globals(session, new_globals)
     except BaseException as problem:
@@ -83,6 +86,21 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
     result = session.done()
     result.durable = ticket
     return result
+
+
+def _store_retention(session: State, retention: str) -> None:
+    from fauna.session import cluster_ddl, server_ddl
+
+    session.must_be_writable(local=True)
+    session.transactions.must_be_outermost()
+    if session.transactions.explicit:
+        raise SqlError(1179, "25000", f"{_RETENTION} cannot be set in a transaction; commit or roll back first")
+    text = server_ddl.retention_ddl(session.storage.catalog, retention)
+    if text is not None and session.instance.cluster is not None:
+        cluster_ddl.run_on_cluster(session, text)
+    elif text is not None:
+        with session.storage.engine.space.freeing():
+            server_ddl.run_locally(session.storage, text)
 
 
 def assign_globals(session: State, changes: Mapping[str, Any]) -> None:

@@ -132,6 +132,8 @@ def fauna_rows(name: str, session: State) -> str:
     if name == "statements":
         must_hold(session, (RequiredPrivilege("PROCESS"),))  # it shows the statements of all accounts
         return json.dumps(list(instance.sessions.digests.rows()))
+    if name == "history_usage":
+        return _history_usage(session)
     if name == "audit":
         return "[]"
     if name == "follower":
@@ -139,6 +141,17 @@ def fauna_rows(name: str, session: State) -> str:
         return json.dumps(list(follower_status.rows(following)) if following is not None else [])
     facts = instance.node.shard_facts if instance.node is not None else partial(_shard_facts, instance)
     return json.dumps(list(fauna_schema.shards(instance.storage.catalog.slots, facts)))
+
+
+def _history_usage(session: State) -> str:
+    from fauna.txn.history_space import added
+
+    must_hold(session, (RequiredPrivilege("PROCESS"),))  # it names the tables of all accounts
+    if session.statement.inline:
+        raise MustMove
+    chain = session.instance.chain
+    rows = added(chain.usage()) if chain is not None and chain.is_kept else []
+    return json.dumps(rows)
 
 
 def _settled(session: State) -> str:

@@ -353,6 +353,8 @@ def open_for_thread(path: Path, collate: Configure, settings: EngineSettings) ->
 def _set_pragmas(connection: apsw.Connection, settings: EngineSettings, cache_kib: int, *, writer: bool) -> None:
     if writer:
         connection.execute(f"PRAGMA page_size = {settings.page_size}")
+        if not connection.execute("PRAGMA page_count").get:  # only a new file can take it; see shrinking.py
+            connection.execute("PRAGMA auto_vacuum = INCREMENTAL")
         connection.execute("PRAGMA journal_mode = WAL")
     connection.execute("PRAGMA synchronous = NORMAL")
     connection.execute(SQLITE_FULL_SYNC)

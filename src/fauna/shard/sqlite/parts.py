@@ -15,6 +15,7 @@ from fauna.shard.commit_gate import CommitGate
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Params, TransactionOptions
 from fauna.shard.sqlite.connection import Handle
+from fauna.shard.sqlite.disk_space import DiskSpace
 from fauna.shard.sqlite.reader_pool import AnyRows, ReaderPool
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shapes import EqualKey
@@ -66,6 +67,10 @@ class ShardParts(Protocol):
 
     def without_views(self) -> AbstractContextManager[bool]: ...
 
+    def make_room(self) -> None: ...
+
+    def empty_wal(self) -> None: ...
+
     def check_writable(self) -> None: ...
 
     def refuse_writes(self, reason: str) -> None: ...
@@ -104,6 +109,7 @@ class EngineParts(Protocol):
     """See `transactions.engine.Engine`."""
 
     clock: HybridClock
+    space: DiskSpace
     grown: Callable[[], None]
     gate: CommitGate
     latch: threading.RLock

@@ -381,6 +381,32 @@ class SqliteShard:
             if before == self._offloaded_count:  # their clients are idle, and should not slow the writers
                 self._end_offloads()
 
+    # -- space
+
+    @property
+    def data_bytes(self) -> int:
+        """Return the most that the file will take once it has the pages of its WAL."""
+        return self._checkpointer.file_bytes + self._checkpointer.pages_dirty * self.settings.page_size
+
+    def disk_bytes(self) -> int:
+        """Return the size of all the shard's files."""
+        return sum([path.stat().st_size for path in self.path.parent.glob(f"{self.path.stem}.*")])
+
+    def make_room(self) -> None:
+        self._checkpointer.restart_if_due()
+
+    def empty_wal(self) -> None:
+        self._checkpointer.empty()
+
+    def shrink(self, stop: Callable[[], bool], report: Callable[[float], None], watch: Watch | None) -> None:
+        from fauna.shard.sqlite.shrinking import shrink
+
+        shrink(self, stop, report, watch)
+        self.engine.restart_log(keeps_space=False)
+
+    def freeing(self) -> contextlib.AbstractContextManager[None]:
+        return self.engine.space.freeing()
+
     # -- the chain
 
     @property

@@ -42,6 +42,8 @@ if TYPE_CHECKING:
 _LOG: Final = logging.getLogger(__name__)
 MOMENT_S: Final = 0.02
 """How long the event loop may wait for a lock that is held for a batch of rows."""
+ALLOCATED_MAX: Final = 8 << 20
+"""The room that is taken in a WAL for logged commits; any more is only checked to be free."""
 _PAUSE_S: Final = 0.0001
 _PAUSES_MAX: Final = 6
 _APPLIED_INLINE_MAX: Final = 5_000
@@ -165,6 +167,10 @@ class ShardFile:
         finally:
             self.lock.release()
 
+    def reserve_again(self) -> None:
+        """Take the room for the logged commits after the WAL has been cut. Requires the lock."""
+        self.room.reserve(min(self.promised - self.kept, ALLOCATED_MAX))
+
     def apply(self, position: int, *, inline: bool = False) -> None:
         """Do `catch_up` for the holder of the lock. After an error the commits stay in the backlog, and new ones are refused."""
         shard = self._shard
@@ -238,11 +244,11 @@ class ShardFile:
         else:
             self._connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, 1)
 
-    def _commit(self) -> None:
+    def _commit(self, sql: str = "COMMIT", watch: Watch | None = None) -> None:
         self.committing = True
         self.generation.unsettle()
         try:
-            self._run("COMMIT")
+            self._run(sql, watch=watch)
         finally:
             self.version += 1
             self.committing = False
@@ -258,8 +264,8 @@ class ShardFile:
         if self.handle.cache.kib != self._cache_kib:
             self.handle.set_cache(self._cache_kib)
 
-    def _run(self, sql: str, params: Params = (), *, can_cache: bool = True) -> None:
-        self.handle.guard.start(None, inline=False)
+    def _run(self, sql: str, params: Params = (), *, can_cache: bool = True, watch: Watch | None = None) -> None:
+        self.handle.guard.start(watch, inline=False)
         try:
             self._connection.execute(sql, params, can_cache=can_cache and not has_large(params))
         except apsw.Error as raised:
@@ -285,6 +291,17 @@ class ShardFile:
             finally:
                 self._roll_back()
                 self.rows.forget()
+
+    def vacuum(self, watch: Watch | None) -> None:
+        """Write the file again, with incremental auto-vacuum."""
+        with self.held(watch=watch):
+            self._shard.check_writable()
+            self.apply(sys.maxsize)
+            self.rows.forget()
+            self._connection.preupdate_hook(None)
+            self._is_replaying = None
+            self._run("PRAGMA auto_vacuum = INCREMENTAL")
+            self._commit("VACUUM", watch)
 
     def run_own(self, script: Iterable[Statement]) -> None:
         for sql, params in script:

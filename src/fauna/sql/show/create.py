@@ -167,8 +167,7 @@ def _options(table: Table, next_auto_increment: int) -> str:
         text += f" ROW_FORMAT={table.row_format}"
     if table.comment:
         text += f" COMMENT={quote_text(table.comment)}"
-    if table.retention:
-        text += f" /*!{PLACEMENT_VERSION} SYSTEM_VERSIONING_RETENTION='{table.retention}' */"
+    text += _retention(table.retention)
     if table.time_zone and not is_utc(table.time_zone):  # a dump creates its tables in UTC
         text += f" /*!{PLACEMENT_VERSION} TIME_ZONE={quote_text(table.time_zone)} */"
     text += policies.table_options(table)
@@ -247,4 +246,9 @@ def show_create_database(database: Database, *, if_not_exists: bool = False) -> 
         f"CREATE DATABASE {clause}{quote_name(database.name)} /*!40100 DEFAULT CHARACTER SET "
         f"{charset_of(database.collation).name} COLLATE {database.collation} */"
     )
-    return text + (f" COMMENT {quote_text(database.comment)}" if database.comment else "")
+    text += f" COMMENT {quote_text(database.comment)}" if database.comment else ""
+    return text + _retention(database.retention)
+
+
+def _retention(retention: str) -> str:
+    return f" /*!{PLACEMENT_VERSION} SYSTEM_VERSIONING_RETENTION='{retention}' */" if retention else ""

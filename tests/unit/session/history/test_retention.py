@@ -10,7 +10,9 @@ from typing import Any, cast
 
 import pytest
 
-from fauna.errors import SqlError
+import fauna
+from fauna import database
+from fauna.errors import SqlError, StartError
 from fauna.execute.engine import configure
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
@@ -74,6 +76,8 @@ def test_it_is_shown_and_can_be_changed(session: Session, node: Instance) -> Non
     ask(session, "ALTER TABLE log ADD COLUMN n INT, SYSTEM_VERSIONING_RETENTION='2 hours'")
     assert "RETENTION='2 hours'" in shown()
     ask(session, "ALTER TABLE log SYSTEM_VERSIONING_RETENTION = 'forever'")
+    assert option() == "system_versioning_retention='forever'"  # whatever its database says
+    ask(session, "ALTER TABLE log SYSTEM_VERSIONING_RETENTION = ''")
     assert "RETENTION" not in shown() and option() == ""
     ask(session, "CREATE TABLE keyed (id INT PRIMARY KEY) PARTITION BY KEY (id) SYSTEM_VERSIONING_RETENTION = '1 day'")
     ask(session, "DROP TABLE IF EXISTS again")
@@ -355,7 +359,7 @@ def test_no_versions_are_kept_for_tables_that_keep_everything(session: Session, 
     ask(session, "CREATE TABLE diary (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 day'")
     ask(session, "INSERT INTO diary VALUES (1, 1)")
     ask(session, "DROP TABLE log")
-    assert retention.prune(at_once=False) == []
+    assert retention.prune() == []
     assert not first.past.is_asked
 
 
@@ -373,11 +377,7 @@ def test_the_thread_prunes_a_table_that_ended_before_it_came(tmp_path: Path) -> 
     node.close()
     node = opened(tmp_path / "data", 1)
     later(node, 2)
-    retention, first = node.chain.retention, node.storage.shards[0]
-    assert retention is not None and retention.prune(at_once=False) == []
-    assert first.past.is_asked
-    first.past.know_at_rest(first.height, lambda: False)
-    assert [(table.name, table.changes) for table in retention.prune(at_once=False)] == [("log", 2)]
+    assert [(table.name, table.changes) for table in node.chain.retention.prune()] == [("log", 2)]
     node.close()
 
 
@@ -389,6 +389,30 @@ def test_pruning_is_stopped_with_an_error(session: Session, node: Instance) -> N
     assert refused(session, "CALL fauna.prune()").errno == 1969
     ask(session, "SET max_statement_time = 0")
     assert pruned(session) == {"shop.log": 2}
+
+
+# ── databases and the server ──
+
+
+def test_the_periods_of_a_database_and_the_server_are_stored(tmp_path: Path) -> None:
+    def shown(**settings: str) -> list[Any]:
+        with database.connect(path=tmp_path, settings=Settings(**settings)) as db:
+            db.execute("CREATE DATABASE IF NOT EXISTS shop SYSTEM_VERSIONING_RETENTION '2 WEEKS'")
+            return [db.query(text)[0][1] for text in ("SHOW CREATE DATABASE shop", "SHOW VARIABLES LIKE 'history_retention'")]
+
+    definition, retention = shown(history_retention="30 Days")
+    assert definition.endswith("/*!999999 SYSTEM_VERSIONING_RETENTION='2 weeks' */") and retention == "30 days"
+    assert shown() == [definition, "30 days"]
+    with pytest.raises(StartError, match="soon"):
+        shown(history_retention="soon")
+    assert shown(history_retention="forever") == [definition, "forever"]
+    with database.connect(path=":memory:") as db:
+        db.execute(definition)
+        assert db.query("SHOW CREATE DATABASE shop")[0][1] == definition
+        for text, errno in (("SET GLOBAL history_retention = 5", 1231), ("SET history_retention = '1 day'", 1229)):
+            with pytest.raises(fauna.Error) as problem:
+                db.execute(text)
+            assert problem.value.errno == errno
 
 
 # ── a reader that is admitted just before the horizon moves ──

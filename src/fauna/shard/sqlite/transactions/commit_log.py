@@ -209,12 +209,12 @@ class CommitLog:
             written += os.pwrite(self.descriptor, memoryview(data)[written:], offset + written)
         return end
 
-    def start_again(self) -> None:
+    def start_again(self, *, keeps_space: bool = True) -> None:
         """Drop all commits, which the shards' files have durably."""
         self.frames, self.size, self._checksum, self.broken = [], 0, 0, None
-        if self._allocated > _KEPT_BYTES:
-            os.ftruncate(self.descriptor, _KEPT_BYTES)
-            self._allocated = _KEPT_BYTES
+        if self._allocated > (kept := _KEPT_BYTES if keeps_space else 0):
+            os.ftruncate(self.descriptor, kept)
+            self._allocated = kept
 
     @property
     def is_displaced(self) -> bool:

@@ -30,6 +30,7 @@ from fauna.errors import FaunaError, error
 from fauna.shard.commit_gate import CommitGate
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import TransactionOptions
+from fauna.shard.sqlite.disk_space import DiskSpace
 from fauna.shard.sqlite.transactions.changes import Changes
 from fauna.shard.sqlite.transactions.commit_log import CommitLog
 from fauna.shard.sqlite.transactions.commits import Commit
@@ -40,7 +41,7 @@ from fauna.shard.sqlite.transactions.states import State
 from fauna.shard.sqlite.transactions.transaction import Transaction
 from fauna.shard.sqlite.transactions.waits import Waits
 from fauna.shard.sqlite.wal.group_commit import CommitDependency, GroupCommit
-from fauna.shard.sqlite.writer import MOMENT_S, take, take_soon
+from fauna.shard.sqlite.writer import ALLOCATED_MAX, MOMENT_S, take, take_soon
 from fauna.shard.stamp import Stamp
 from fauna.sqltypes import Ticket
 from fauna.ticket import OneShot
@@ -56,7 +57,6 @@ _ROOM_PER_ROW: Final = 16 << 10
 _SCATTERED_ROWS_MAX: Final = 256
 _ROOM_PER_BYTE: Final = 4
 _ROOM_SPARE: Final = 256 << 10
-_ALLOCATED_MAX: Final = 8 << 20  # in each WAL; any more is only checked to be free
 
 References = Callable[[str], tuple[Sequence[Reference], Sequence[Reference]]]
 _PRESENCE_S: Final = 0.002  # between checks that the log is still in its place
@@ -100,6 +100,7 @@ class Engine:
         self.slots: Callable[[], SlotMap] = lambda: ONE_SHARD
         self.references: References = lambda table: ((), ())
         self.log = CommitLog(directory)
+        self.space = DiskSpace(directory, self.log.descriptor, lambda: sum([shard.data_bytes for shard in self.shards]))
         self.group = GroupCommit(self.log.descriptor, self._settle, foundation, threads=threads)
         self._pending: deque[Commit] = deque()  # logged, but not visible
         self._deferred: deque[Callable[[], bool]] = deque()  # each returns False if it cannot be done yet
@@ -297,25 +298,21 @@ class Engine:
         if self._reserved + needed + _ROOM_SPARE > self._room:
             if not self._pending and not any(shard.file.backlog for shard in self.shards):
                 self._reserved = 0
-            self._room = self._free_bytes()
+            self._room = self.space.room()
             if self._reserved + needed + _ROOM_SPARE > self._room:
                 return False
         self._reserved += needed
         for shard, entry in commit.entries.items():
             file = shard.file
-            due = min(file.promised + needed - file.kept, _ALLOCATED_MAX)
+            due = min(file.promised + needed - file.kept, ALLOCATED_MAX)
             if due > file.room.spare and not file.reserve(due):
                 return False
             entry.promised = file.promised = file.promised + needed
         return True
 
-    def _free_bytes(self) -> int:
-        free = os.fstatvfs(self.log.descriptor)
-        return free.f_bavail * free.f_frsize
-
     def must_have_room(self) -> None:
         """Raise error 1021 if the disk is full, even though a WAL may have room left."""
-        if self._free_bytes() < _ROOM_SPARE:
+        if self.space.room(is_ddl=True) < _ROOM_SPARE:
             raise _no_room(0)
 
     def _settle(self) -> None:
@@ -419,17 +416,21 @@ class Engine:
         self.sync_log()
         for shard in list(self.shards):
             shard.maintain()
+        self.space.check()
         self._room = 0  # the next commit looks again
         with suppress(FaunaError):  # on a full disk they stay in memory
             self.recent.archive()
-        if self.log.size > _LOG_BYTES_MAX and self._knows_log():
-            self._restart_log()
+        if self.log.size > _LOG_BYTES_MAX:
+            self.restart_log()
 
     def _knows_log(self) -> bool:
         """Return whether all shards that the log had at the start are open."""
         return not self.log.is_refused and self.log.shards <= {shard.number for shard in self.shards}
 
-    def _restart_log(self) -> None:
+    def restart_log(self, *, keeps_space: bool = True) -> None:
+        """Empty the log, if the files can take all its commits now."""
+        if not self._knows_log():
+            return
         for shard in self.shards:
             shard.file.sync()  # most of it, while commits go on
         with self.committing:
@@ -439,7 +440,7 @@ class Engine:
                     for shard in self.shards:
                         shard.file.sync()
                     self.group.check()
-                    self.log.start_again()
+                    self.log.start_again(keeps_space=keeps_space)
 
     def close(self) -> None:
         """Close the shards. Open transactions are lost; the log is removed once the files have all its commits."""

@@ -14,8 +14,10 @@ synced beforehand.
 from __future__ import annotations
 
 import logging
+import os
 import threading
 import time
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 import apsw
@@ -50,6 +52,7 @@ class WalCheckpointer:
         self._settings = settings
         self._wanted = threading.Event()
         self._stopping = False
+        self._moving = threading.Lock()
         self.draining = threading.Lock()  # held while new long queries must wait
         self._drained_from = 0  # the size of the log from which they do
         self._pages = 0
@@ -74,9 +77,30 @@ class WalCheckpointer:
         if few and pages >= self.room.pages:
             self.room.extend(pages)
         self.room.log_has(pages)
-        if pages - self._done_pages >= self._settings.checkpoint_pages:
+        if pages - self._done_pages >= self._due_pages():
             self._done_pages = pages
             self._wanted.set()
+
+    def _due_pages(self) -> int:
+        settings, low_bytes = self._settings, self._shard.engine.space.wal_max
+        return min(settings.checkpoint_pages, low_bytes // settings.page_size) if low_bytes else settings.checkpoint_pages
+
+    def restart_if_due(self) -> None:
+        """Do the thread's work now, for a writer that must not outrun it."""
+        with self._moving:
+            if self.pages_dirty >= self._due_pages():
+                self._move()
+
+    def empty(self) -> None:
+        """Copy the whole log and cut its file, unless queries or a large transaction keep using it."""
+        with self._moving:
+            self._move(apsw.SQLITE_CHECKPOINT_TRUNCATE)
+
+    @property
+    def file_bytes(self) -> int:
+        with suppress(OSError):  # the directory has been removed
+            return os.stat(self._file).st_size
+        return 0
 
     @property
     def pages_dirty(self) -> int:
@@ -102,7 +126,8 @@ class WalCheckpointer:
         self._wanted.wait()
         while not self._stopping:
             try:
-                self._move()
+                with self._moving:
+                    self._move()
             except Exception:  # noqa: BLE001 (logged: without this thread the log would fill the disk)
                 _LOG.exception("cannot checkpoint the write-ahead log into the database file")
             self._done_pages = self._pages  # what has arrived meanwhile needs no round of its own
@@ -110,17 +135,18 @@ class WalCheckpointer:
             if not self._stopping:
                 self._wanted.wait()
 
-    def _move(self) -> None:
-        if self._shard.engine.has_large_changes and self._pages < self._settings.truncate_pages * 3 // 4:
+    def _move(self, mode: int = apsw.SQLITE_CHECKPOINT_RESTART) -> None:
+        engine = self._shard.engine
+        if engine.has_large_changes and self._pages < self._settings.truncate_pages * 3 // 4 and not engine.space.wal_max:
             return  # a rebase would redo them all
         pages = self._pages
         if self._copies_past(pages, _READERS_LEAVE_MS / 1000) or pages < self._drained_from:
-            self._restart()
+            self._restart(mode)
             return
         with self.draining:
             time.sleep(4 * _POLL_S)  # for the queries that have just got past it to begin
             until_s = time.monotonic() + _QUERIES_END_S
-            while not (self._copies_past(self._pages, until_s - time.monotonic()) and self._restart()):
+            while not (self._copies_past(self._pages, until_s - time.monotonic()) and self._restart(mode)):
                 if time.monotonic() > until_s or self._stopping or self._group.failed:
                     self._drained_from = 2 * self._pages
                     return
@@ -141,7 +167,7 @@ class WalCheckpointer:
         self.checkpoint()
         return self.pages_dirty > 0 and not self.failed
 
-    def _restart(self) -> bool:
+    def _restart(self, mode: int) -> bool:
         """Return whether the next commit will begin the log again."""
         for _ in range(_SYNCS_AHEAD):
             if failed := native.library(self._connection).sync_database(self._connection):
@@ -152,9 +178,14 @@ class WalCheckpointer:
         with self._shard.without_views() as is_closed, self._shard.lasting_reads.none():
             self._connection.set_busy_timeout(_READERS_LEAVE_MS if is_closed else 0)
             try:
-                return self._checkpoint(apsw.SQLITE_CHECKPOINT_RESTART)
+                is_restarted = self._checkpoint(mode)
             finally:
                 self._connection.set_busy_timeout(0)
+            if is_restarted and mode == apsw.SQLITE_CHECKPOINT_TRUNCATE and not (self.failed or self._group.failed):
+                self.room.pages = 0
+                self.log_has(0)
+                self._shard.file.reserve_again()
+            return is_restarted
 
     def checkpoint(self) -> None:
         """Copy the log pages that no reader still needs."""

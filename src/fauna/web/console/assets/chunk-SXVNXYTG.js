@@ -1,1 +1,0 @@
-import{Eb as e,Wb as i,k as r,wa as t}from"./chunk-4W426PHX.js";var l=r(null),a=r(null),s=o=>{l.value=o},m=o=>{a.value={find:o}};function f(o,n){i(o,n&&!e("history")?{label:t("Undo"),run:()=>s({transaction:n})}:void 0)}export{l as a,a as b,s as c,m as d,f as e};
