@@ -102,6 +102,7 @@ clean: ## remove the files that these targets created
 
 .venv/.tests: .venv/.installed pyproject.toml tools/system_packages.sh tests/drivers/node/package.json clients/node/package.json | .venv/.native
 	@PYTHON=$(BIN)/python tools/system_packages.sh test
+	@tools/test_servers.sh seaweedfs >/dev/null || true
 	@$(PIP) --no-compile --editable '.[test]'
 	@$(PIP) --editable '.[native]' 2>/dev/null || echo "mysqlclient could not be compiled: its tests are skipped"
 	@if command -v npm >/dev/null; then for each in tests/drivers/node clients/node; do \

@@ -28,7 +28,7 @@ RUN apt-get update \
 COPY LICENSE MANIFEST.in README.md pyproject.toml setup.py /source/
 COPY tools/compile.py /source/tools/
 COPY src /source/src
-RUN pip install --no-cache-dir /source
+RUN pip install --no-cache-dir '/source[s3]'
 COPY deploy/ready.py /opt/faunadb/bin/faunadb-ready
 RUN chmod 755 /opt/faunadb/bin/faunadb-ready && chmod -R a+rX /opt/faunadb
 

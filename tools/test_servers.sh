@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# Installs the servers that the long tests run against, and prints the directory that holds them:
+# Installs the servers that tests and benchmarks run against, and prints the directory that holds them:
 #
 #   mysql84/bin, mysql9/bin   MySQL 8.4 and 9 from conda-forge; needs micromamba
+#   seaweedfs/bin             SeaweedFS, an S3-compatible server, from conda-forge; `make test` installs this one
+#   litestream/bin            Litestream from conda-forge, for bench/backups.py; only if it is named
 #   mariadb118/bin            MariaDB 11.8 from Debian 13; needs apt-get and Debian's archive keyring
 #
 # The directory is FAUNA_TEST_SERVERS, or a cache directory.  Nothing outside it and micromamba's package cache changes.
@@ -17,8 +19,8 @@ fi
 servers=$(realpath -m "${FAUNA_TEST_SERVERS:-$cache/faunadb-test-servers}")
 umask 022
 
-install_mysql() { # DIRECTORY VERSION
-  micromamba create --yes --quiet --prefix "$1" --override-channels --channel conda-forge "mysql-server=$2" "mysql-client=$2"
+from_conda() { # DIRECTORY PACKAGE...
+  micromamba create --yes --quiet --prefix "$1" --override-channels --channel conda-forge "${@:2}"
 }
 
 # Downloads packages of Debian 13 and their dependencies, with apt's signature checks and with state of its own.
@@ -74,18 +76,20 @@ SCRIPT
 
 install_server() { # NAME
   case $1 in
-    mysql84) install_mysql "$servers/$1" 8.4 ;;
-    mysql9) install_mysql "$servers/$1" 9 ;;
+    mysql84) from_conda "$servers/$1" mysql-server=8.4 mysql-client=8.4 ;;
+    mysql9) from_conda "$servers/$1" mysql-server=9 mysql-client=9 ;;
+    seaweedfs) from_conda "$servers/$1" 'seaweedfs>=4.18' ;; # earlier releases do not make a conditional write atomic
+    litestream) from_conda "$servers/$1" litestream ;;
     mariadb118) install_mariadb "$servers/$1" ;;
   esac
 }
 
 mkdir -p "$servers" || exit 1
-[ $# -gt 0 ] || set -- mysql84 mysql9 mariadb118
+[ $# -gt 0 ] || set -- mysql84 mysql9 mariadb118 seaweedfs
 for name in "$@"; do
   case $name in
-    mysql84 | mysql9 | mariadb118) ;;
-    *) echo "unknown server '$name': choose from mysql84, mysql9 and mariadb118" >&2 && exit 2 ;;
+    mysql84 | mysql9 | mariadb118 | seaweedfs | litestream) ;;
+    *) echo "unknown server '$name': choose from mysql84, mysql9, mariadb118, seaweedfs and litestream" >&2 && exit 2 ;;
   esac
   [ ! -e "$servers/$name/.complete" ] || continue
   echo "installing $name in $servers" >&2

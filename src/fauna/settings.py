@@ -224,11 +224,18 @@ class Settings:
     # backup
     archive_target: str = _setting(
         "",
-        "directory",
-        "backup directory that the server updates automatically (docs/guide/backup.md); empty: no automatic backup",
+        "path or URL",
+        "backup directory or s3:// URL that the server updates automatically (docs/guide/backup.md); empty: no automatic backup",
     )
     archive_interval: int = _setting(
-        60, "seconds", "how often the server updates the automatic backup (archive_target)", low=1, high=365 * DAY_S
+        0, "seconds", "how often the server updates the automatic backup; 0: every second, or every minute on a query node",
+        low=0, high=365 * DAY_S,
+    )  # fmt: skip
+    archive_retention: int = _setting(
+        30, "days", "how long the automatic backup keeps the files of earlier times; 0 means forever", low=0, high=36_500
+    )
+    restore_if_empty: bool = _setting(
+        False, "on/off", "let `faunadb serve` restore the backup in archive_target, if there is one, into an empty data directory"
     )
     backup_key_file: str = _setting("", "file", "default key file for encrypting backups, with at least 32 random bytes")
     backup_passphrase: str = _setting("", "text", "default passphrase for encrypting backups", secret=True)
@@ -330,7 +337,7 @@ class Settings:
         "",
         "path or URL",
         "where to send checkpoints (signed hashes of the commit history): a directory, a file "
-        "(one line each) or an https:// URL; empty: none",
+        "(one line each), or an https:// or s3:// URL; empty: none",
     )
     checkpoint_ca: str = _setting(
         "",
@@ -389,6 +396,8 @@ class Settings:
         self._check_key()
         if self.backup_key_file and self.backup_passphrase:
             raise SettingsError("backup_key_file and backup_passphrase are mutually exclusive", "set only one of them")
+        if self.restore_if_empty and not self.archive_target:
+            raise SettingsError("restore_if_empty needs a backup to restore", "set archive_target")
         if self.checkpoint_target or self.checkpoint_ca:
             self._check_checkpoints()
         if not self.loopback and not self.require_secure_transport:
@@ -417,13 +426,21 @@ def problem_of_target(target: str) -> str:
     """Return why `target` is not a valid `checkpoint_target`, or "" if it is valid. Nothing is opened."""
     if "://" not in target:
         return ""
+    if target.startswith("s3://"):
+        from fauna.stores.bucket_url import BadLocation, parse_url
+
+        try:
+            parse_url(target)
+        except BadLocation as problem:
+            return str(problem)
+        return ""
     try:
         parts = urlsplit(target)
         parts.port  # noqa: B018 (it raises when the port is none)
     except ValueError as problem:
         return f"{target!r} is not a URL: {problem}"
     if parts.scheme not in ("http", "https") or not parts.hostname:
-        return f"{target!r} must be a path, or begin with https:// and a host"
+        return f"{target!r} must be a path, or begin with https:// and a host, or with s3://"
     if not (target.isascii() and target.isprintable()) or " " in target:
         return f"{target!r} contains characters that are not allowed in a URL: percent-encode them (%XX)"
     if parts.username is not None or parts.password is not None:

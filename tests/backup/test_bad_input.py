@@ -25,6 +25,7 @@ from fauna.server.initial_sql import FileMark
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 from fauna.shard.data_directory import DataDirectory
+from fauna.stores.folder import Folder
 from tests.backup.workload import Workload, opened, restored
 
 SECRET = Secret(b"correct horse")
@@ -164,7 +165,7 @@ def test_a_later_copy_makes_up_for_missing_files(tmp_path: Path) -> None:
     assert restored(target, tmp_path / "earlier", AtTime(first.at_us)).heights < restored(target, tmp_path / "latest").heights
 
 
-@pytest.mark.parametrize("target", ["s3://bucket/shop", "gs://bucket", "https://example.com/b", "file:///b", "ann@host:backups"])
+@pytest.mark.parametrize("target", ["s3:/bucket/shop", "gs://bucket", "https://example.com/b", "file:///b", "ann@host:backups"])
 def test_a_url_is_no_directory(
     databases: Path, tmp_path: Path, target: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -185,7 +186,7 @@ def test_a_manifest_that_is_not_what_was_written(backup: Path, sealed: Path, tmp
         (b"[]", "is damaged"),
         (b"\xff", "is damaged"),
         (b"", "is damaged"),
-        (b'{"format": 99}', "has format 99, but this version supports format 1"),
+        (b'{"format": 99}', "has format 99, but this version supports format 2"),
     ):
         path.write_bytes(spoiled)
         assert message in refused(backup, tmp_path / "restored", ".")
@@ -337,9 +338,9 @@ MEMORY = Path("/dev/shm")
 @pytest.mark.skipif(not MEMORY.is_dir(), reason="there is no /dev/shm")
 def test_a_target_that_is_less_durable_than_the_data():
     disk = Path("/proc")  # any other kind of file system will do
-    assert "is in memory" in backup_warnings(MEMORY / "new" / "backup", disk)[0]
-    assert backup_warnings(MEMORY / "backup", None)
-    assert not backup_warnings(MEMORY / "backup", MEMORY / "data") and not backup_warnings(disk / "backup", None)
+    assert "is in memory" in backup_warnings(Folder(MEMORY / "new" / "backup"), disk)[0]
+    assert backup_warnings(Folder(MEMORY / "backup"), None)
+    assert not backup_warnings(Folder(MEMORY / "backup"), MEMORY / "data") and not backup_warnings(Folder(disk / "backup"), None)
 
 
 def test_a_backup_during_incomplete_initial_sql(tmp_path, capsys):

@@ -19,6 +19,7 @@ from fauna.backup import secrets
 from fauna.backup.container import CHUNK_BYTES, FileReader, FileWriter
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.secrets import Encryption, Key, Secret, new_key, open_key
+from fauna.stores.folder import Folder
 
 HEADER = {"format": 1, "database": "d", "kind": "blocks", "shard": 0, "first": 1, "last": 2}
 
@@ -29,7 +30,7 @@ def key() -> Key:
 
 
 def written(path: Path, content: bytes, key: Key | None, pieces: int = 1) -> str:
-    writer = FileWriter(path, HEADER, key)
+    writer = FileWriter(Folder(path.parent), path.name, HEADER, key)
     step = max(1, -(-len(content) // pieces))
     for at in range(0, len(content), step):
         writer.write(content[at : at + step])
@@ -37,7 +38,7 @@ def written(path: Path, content: bytes, key: Key | None, pieces: int = 1) -> str
 
 
 def read(path: Path, key: Key | None) -> bytes:
-    with FileReader(path, key) as reader:
+    with FileReader(Folder(path.parent), path.name, key) as reader:
         return b"".join(reader.chunks())
 
 
@@ -61,7 +62,7 @@ def test_what_is_written_is_read(tmp_path: Path, key: Key, encrypted: bool, size
     path = tmp_path / "f.fbk"
     digest = written(path, content, key if encrypted else None, 5)
     assert read(path, key if encrypted else None) == content
-    with FileReader(path, key if encrypted else None) as reader:
+    with FileReader(Folder(path.parent), path.name, key if encrypted else None) as reader:
         assert sum(map(len, reader.chunks())) == size
         assert (reader.sha256, reader.size) == (digest, path.stat().st_size)
     assert [each.name for each in tmp_path.iterdir()] == ["f.fbk"]

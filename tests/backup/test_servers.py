@@ -175,7 +175,7 @@ def test_archiving(tmp_path: Path) -> None:
         db.execute("CREATE TABLE shop.t (id INT PRIMARY KEY)")
 
         def count() -> int:
-            return len(manifests.read(target, secret)[0].taken) if manifests.exists(target) else 0
+            return manifests.read(target, secret)[0].taken[-1].number if manifests.exists(target) else 0
 
         for number in range(3):
             before = count()
@@ -192,8 +192,8 @@ def test_archiving(tmp_path: Path) -> None:
         db.close()
     assert verify(target, configure, secret).problems == []
     newest = count()
-    Instance.open(data, settings).close()  # nothing new: at most the first look at it
-    assert count() - newest <= 1
+    Instance.open(data, settings).close()  # nothing new: at most the first look at it, and a step of upkeep
+    assert count() - newest <= 2
     with pytest.raises(Exception, match="mutually exclusive"):
         Settings(backup_passphrase="a", backup_key_file="b").checked()
     with pytest.raises(Exception, match="cannot read 'none'"):

@@ -112,6 +112,12 @@ class Workload:
         while sum(shard.height for shard in self.instance.storage.shards) < wanted and not self.problems:
             time.sleep(0.002)
 
+    def commit(self, dice: random.Random, count: int) -> None:
+        """Run so many random transactions on this thread."""
+        with self.paused():
+            for _ in range(count):
+                self._transaction(self.db, dice)
+
     def stop(self) -> None:
         self._closing.set()
         for thread in self._threads:

@@ -44,7 +44,7 @@ LAYERS = """
     catalog upgrade
     parser
     parser.ast native
-    result sqltypes metrics encryption errors settings clock printable progress directories ticket operating_system long_strings
+    result sqltypes metrics encryption errors settings clock printable progress directories stores ticket operating_system long_strings
     bounded_cache deferred nodes background tls_client daemon_pool
 """
 LAYER_OF = {name: number for number, line in enumerate(LAYERS.split("\n")) for name in line.split()}

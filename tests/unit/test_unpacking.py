@@ -17,6 +17,7 @@ from fauna.chain.encoding import Malformed, split_payload, varint
 from fauna.chain.packing import ZSTD, Packer, unpacked
 from fauna.chain.unpacking import DecompressionError, TooLarge, unpack_zlib, unpack_zstd
 from fauna.errors import SqlError
+from fauna.stores.folder import Folder
 from fauna.wire.framing import Compression
 
 MUCH = 100 << 20
@@ -53,7 +54,7 @@ def test_a_backup(tmp_path: Path, sized: bool) -> None:
     path = tmp_path / "file.fbk"
     bomb = _bomb(sized=sized)
     path.write_bytes(MAGIC + struct.pack(">I", 2) + b"{}" + struct.pack(">BI", 1, len(bomb)) + bomb)
-    with FileReader(path, None) as reader:
+    with FileReader(Folder(tmp_path), path.name, None) as reader:
         _in_little_memory(lambda: list(reader.chunks()), Damaged)
 
 

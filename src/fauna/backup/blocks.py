@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import IO, Final
 
 from fauna.backup.container import FileReader
@@ -17,6 +16,7 @@ from fauna.backup.manifest import BLOCKS, Element
 from fauna.backup.secrets import Key
 from fauna.chain.encoding import Header, Malformed, decode_header, read_varint, varint
 from fauna.encryption.sealed_files import temporary_file
+from fauna.stores.store import Store
 
 _MEMORY_BYTES: Final = 8 << 20
 _VARINT_BYTES: Final = 10
@@ -33,9 +33,9 @@ class StoredBlock:
 
 
 @contextmanager
-def opened(directory: Path, element: Element, database: str, key: Key | None) -> Iterator[FileReader]:
+def opened(store: Store, element: Element, database: str, key: Key | None) -> Iterator[FileReader]:
     """Open a backup file and check that its header matches the manifest."""
-    with FileReader(directory / element.file, key) as reader:
+    with FileReader(store, element.file, key) as reader:
         found = tuple(reader.header.get(name) for name in ("database", "kind", "shard", "first", "last"))
         expected = (database, element.kind, element.shard, element.first, element.last)
         if found != expected:

@@ -18,21 +18,19 @@ import struct
 from collections.abc import Iterator
 from compression import zstd
 from hashlib import sha256
-from pathlib import Path
 from typing import Any, Final
 
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from fauna.backup.errors import BackupError, Damaged
+from fauna.backup.errors import Damaged, Missing
 from fauna.backup.secrets import SALT_BYTES, Key
+from fauna.backup.target import reading
 from fauna.chain.unpacking import DecompressionError, unpack_zstd
-from fauna.directories import open_private
-from fauna.operating_system import sync_file
+from fauna.stores.store import Store
 
 MAGIC: Final = b"FAUNABK1"
 SUFFIX: Final = ".fbk"
-TEMPORARY: Final = ".tmp"
 CHUNK_BYTES: Final = 1 << 20
 _STORED_MAX: Final = CHUNK_BYTES + (CHUNK_BYTES >> 7) + 1024
 _HEADER_MAX: Final = 1 << 16
@@ -43,11 +41,13 @@ _PLACE: Final = struct.Struct(">QB")
 
 
 class FileWriter:
-    """A writer of one backup file, which has a temporary name until `finish`."""
+    """A writer of one backup file. Leaving its `with` block before `finish` discards the file.
 
-    def __init__(self, path: Path, header: dict[str, Any], key: Key | None) -> None:
-        self._path = path
-        self._temporary = path.with_name(path.name + TEMPORARY)
+    size, content  the bytes written so far, as stored and before compression
+    """
+
+    def __init__(self, store: Store, name: str, header: dict[str, Any], key: Key | None) -> None:
+        self.name = name
         self._compressor = zstd.ZstdCompressor(options=_OPTIONS)
         self._cipher: AESGCM | None = None
         if key is not None:
@@ -60,29 +60,28 @@ class FileWriter:
         self._hash = sha256()
         self._number = 0
         self._waiting = bytearray()
-        self.size = 0
-        self._file = open_private(self._temporary)
+        self.size = self.content = 0
+        self._file = store.create(name)
         self._put(start)
+
+    def __enter__(self) -> FileWriter:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._file.abandon()
 
     def write(self, data: bytes) -> None:
         self._waiting += data
+        self.content += len(data)
         while len(self._waiting) > CHUNK_BYTES:
             self._chunk(bytes(self._waiting[:CHUNK_BYTES]), last=False)
             del self._waiting[:CHUNK_BYTES]
 
     def finish(self) -> str:
-        """Sync and rename the file, and return its SHA-256. The name is durable after `sync_directory`."""
+        """Make the file durable, and return its SHA-256."""
         self._chunk(bytes(self._waiting), last=True)
-        self._file.flush()
-        sync_file(self._file.fileno())
-        self._file.close()
-        os.replace(self._temporary, self._path)
+        self._file.finish()
         return self._hash.hexdigest()
-
-    def abandon(self) -> None:
-        """Close and delete the temporary file. Idempotent."""
-        self._file.close()
-        self._temporary.unlink(missing_ok=True)
 
     def _chunk(self, content: bytes, *, last: bool) -> None:
         stored = self._compressor.compress(content, zstd.ZstdCompressor.FLUSH_FRAME)
@@ -101,16 +100,15 @@ class FileWriter:
 class FileReader:
     """A sequential reader of one backup file. It raises Damaged, with the file's name, if the file is corrupt."""
 
-    def __init__(self, path: Path, key: Key | None) -> None:
-        self.path = path
+    def __init__(self, store: Store, name: str, key: Key | None) -> None:
+        self.path = path = store.shown(name)
         self._hash = sha256()
         self.size = 0
-        try:
-            self._file = path.open("rb")
-        except FileNotFoundError:
-            raise Damaged(f"'{path}' is missing") from None
-        except OSError as failed:
-            raise BackupError(f"cannot read '{path}': {failed.strerror}") from None
+        with reading(path):
+            try:
+                self._file = store.open(name)
+            except FileNotFoundError:
+                raise Missing(f"'{path}' is missing") from None
         try:
             self.header = self._read_header()
             self._cipher: AESGCM | None = None
@@ -153,7 +151,7 @@ class FileReader:
             except DecompressionError as failed:
                 raise Damaged(f"'{self.path}': chunk {number} cannot be decompressed: {failed}") from None
             number += 1
-        if self._file.read(1):
+        if self._read(1):
             raise Damaged(f"'{self.path}' has extra data after its last chunk, at byte {self.size}")
 
     def _read_header(self) -> dict[str, Any]:
@@ -176,8 +174,12 @@ class FileReader:
             raise Damaged(f"'{self.path}' is damaged: its header is invalid")
         return header
 
+    def _read(self, length: int) -> bytes:
+        with reading(self.path):
+            return self._file.read(length)
+
     def _take(self, length: int) -> bytes:
-        data = self._file.read(length)
+        data = self._read(length)
         self._hash.update(data)
         self.size += len(data)
         if len(data) < length:

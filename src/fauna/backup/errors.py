@@ -19,3 +19,15 @@ class Busy(BackupError):
 
 class Stopped(BackupError):
     """A cancellation requested by the user."""
+
+
+class CannotWrite(BackupError):
+    """A failure of the disk or bucket that is to receive the backup."""
+
+
+class Missing(Damaged):
+    """A listed file that the backup does not have."""
+
+
+class NoBackup(BackupError):
+    """A directory or bucket that was read, and has no manifest."""

@@ -22,12 +22,13 @@ from fauna.access.secrets.shredded_keys import ShreddedKeys
 from fauna.backup import manifest as manifests
 from fauna.backup import row_versions
 from fauna.backup.blocks import check_size_and_hash, opened, stored_blocks
-from fauna.backup.errors import BackupError, Damaged
+from fauna.backup.errors import BackupError, Damaged, Missing
 from fauna.backup.manifest import BLOCKS, Element, Manifest, shown_utc
 from fauna.backup.progress import Step, Watcher, unwatched
 from fauna.backup.restorable import ShardFiles, Span, covers, restorable, shown_spans
 from fauna.backup.row_keys import restore_keys
 from fauna.backup.secrets import Key, Secret
+from fauna.backup.target import store_of
 from fauna.catalog.sqlite import store
 from fauna.chain.encoding import Malformed, decode_header
 from fauna.clock import SystemClock, shown
@@ -44,6 +45,8 @@ from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.shard.sqlite.chain.replay import Replay
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.shard.sqlite_files import connect
+from fauna.stores.location import Location
+from fauna.stores.store import Store
 
 MARK: Final = "RESTORING"
 """The marker file in a directory that a restore created and may remove."""
@@ -96,10 +99,10 @@ class Restored:
 
 
 def restore(
-    source: Path, target: Settings, finish: Callable[[Path], None], secret: Secret | None = None, *,
+    location: Location, target: Settings, finish: Callable[[Path], None], secret: Secret | None = None, *,
     until: Until = LATEST, shredded: Path | None = None, watcher: Watcher = unwatched,
 ) -> Restored:  # fmt: skip
-    """Create a data directory from the backup in `source`.
+    """Create a data directory from the backup at `location`.
 
     target    the directory and its key
     finish    called with the complete directory before it is renamed
@@ -107,23 +110,24 @@ def restore(
 
     After BackupError or an error from `finish`, the target is unchanged. Damaged means that a backup file is corrupt.
     """
-    data = Path(os.path.abspath(target.data))
+    data, source = Path(os.path.abspath(target.data)), store_of(location)
     manifest, key = manifests.read(source, secret)
     _must_be_free(data)
     _check_block(manifest, until)
     for shard in range(manifest.shards):
         if not manifest.head(shard)[0]:
             raise Damaged(f"'{source}': shard {shard} is missing from the backup")
+    is_present = manifests.presence(source)
     if not isinstance(until, AtBlock):
-        _check_time(source, manifest, key, until.time_us if isinstance(until, AtTime) else manifest.newest_us)
+        _check_time(source, manifest, key, is_present, until.time_us if isinstance(until, AtTime) else manifest.newest_us)
     unfinished = staging_directory(data)
     _clear(unfinished)
     directory = open_directory(unfinished, target.key)
     try:
         (unfinished / MARK).touch()
         sync_directory(unfinished)
-        restored = _RestoreRun(source, manifest, key, directory, watcher).run(until)
-        restored = replace(restored, shredded=restore_keys(source, manifest, key, unfinished, shredded))
+        keys = restore_keys(source, manifest, key, unfinished, shredded)  # first, because archiving soon merges their files
+        restored = replace(_RestoreRun(source, secret, manifest, key, is_present, directory, watcher).run(until), shredded=keys)
     except DoesNotFit as problem:
         advice = "The database was probably damaged before that commit: restore an earlier moment with --to-time or --to-block"
         raise Damaged(f"'{source}': {problem}. {advice}") from None
@@ -174,13 +178,12 @@ def _check_block(manifest: Manifest, until: Until) -> None:
         raise BackupError(f"the backup has no block {until.height} of shard {until.shard}: it contains blocks 1 to {last}")
 
 
-def _check_time(source: Path, manifest: Manifest, key: Key | None, time_us: int) -> None:
+def _check_time(source: Store, manifest: Manifest, key: Key | None, is_present: Callable[[Element], bool], time_us: int) -> None:
     """Raise BackupError, with the cause and the periods that can be restored, unless the time is in one."""
     if not manifest.oldest_us <= time_us <= manifest.newest_us:
         raise BackupError(
             f"the backup covers {Span(manifest.oldest_us, manifest.newest_us)}: {shown_utc(time_us)} is outside that range"
         )
-    is_present = manifests.presence(source)
     spans = restorable(manifest, is_present)
     if covers(spans, time_us, time_us):
         return
@@ -189,7 +192,7 @@ def _check_time(source: Path, manifest: Manifest, key: Key | None, time_us: int)
         lacking = next(each for run in manifest.taken for each in run.elements if not is_present(each))
         try:
             with opened(source, lacking, manifest.database, key):
-                raise Damaged(f"'{source / lacking.file}' has the wrong size")
+                raise Damaged(f"'{source.shown(lacking.file)}' has the wrong size")
         except BackupError as problem:
             raise Damaged(f"{problem}, so {refusal}") from None
     for shard in range(manifest.shards):
@@ -197,17 +200,25 @@ def _check_time(source: Path, manifest: Manifest, key: Key | None, time_us: int)
         for height in [each.first - 1 for each in manifest.elements(BLOCKS, shard) if each.first > 1]:
             if files.holding(height) is None:
                 raise Damaged(f"block {height} of shard {shard} is missing from the backup, so {refusal}")
-    raise BackupError(f"retention removed changes before they were backed up, so {refusal}")
+    raise BackupError(
+        f"retention removed changes before they were backed up, so {refusal}. For the tables that keep their history, restore "
+        f"a later time and run FLASHBACK TABLE … TO TIMESTAMP"
+    )
 
 
 class _RestoreRun:
-    def __init__(self, source: Path, manifest: Manifest, key: Key | None, directory: DataDirectory, watcher: Watcher) -> None:
+    def __init__(
+        self, source: Store, secret: Secret | None, manifest: Manifest, key: Key | None, is_present: Callable[[Element], bool],
+        directory: DataDirectory, watcher: Watcher,
+    ) -> None:  # fmt: skip
         self._source = source
+        self._secret = secret
+        self._is_present = is_present
         self._manifest = manifest
         self._key = key
         self._directory = directory
         self._watcher = watcher
-        self._files = [ShardFiles(manifest, shard, manifests.presence(source)) for shard in range(manifest.shards)]
+        self._files = [ShardFiles(manifest, shard, is_present) for shard in range(manifest.shards)]
         self._changes = 0
         self._prepared = 0
 
@@ -244,7 +255,7 @@ class _RestoreRun:
                 return time_us
             case AtBlock(shard, height):
                 time_us = self._time_of(shard, height)
-                _check_time(self._source, self._manifest, self._key, time_us)
+                _check_time(self._source, self._manifest, self._key, self._is_present, time_us)
                 return time_us
             case Latest():
                 return self._manifest.newest_us
@@ -299,9 +310,20 @@ class _RestoreRun:
             element = self._files[shard.number].holding(shard.height + 1)
             if element is None or self._ends_before(element.first_us, time_us):
                 return  # `_check_time` has shown that a missing block is later
-            self._apply_until(replay, shard, element, time_us, newest)
+            try:
+                self._apply_until(replay, shard, element, time_us, newest)
+            except Missing:
+                if not self._finds_merged(shard.number, shard.height + 1, element):
+                    raise
+                continue
             if shard.height < element.last:
                 return
+
+    def _finds_merged(self, shard: int, height: int, gone: Element) -> bool:
+        """Read the manifest again, and return whether archiving has moved the block to another file."""
+        self._files[shard] = ShardFiles(manifests.read(self._source, self._secret)[0], shard, manifests.presence(self._source))
+        found = self._files[shard].holding(height)
+        return found is not None and found != gone
 
     @staticmethod
     def _ends_before(block_us: int, time_us: int) -> bool:
@@ -350,7 +372,7 @@ class _RestoreRun:
             for block in reader.blocks(first, element.last):
                 yield block.header, partial(reader.changes, block)
         except Malformed as problem:
-            raise Damaged(f"'{self._source / element.file}': {problem}") from None
+            raise Damaged(f"'{self._source.shown(element.file)}': {problem}") from None
         finally:
             connection.close(True)
             remove_database(path)

@@ -10,71 +10,66 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
+from contextlib import suppress
+from itertools import groupby
 from pathlib import Path
-from typing import Final
 
 from fauna.access.secrets import key_lines, shredded_keys
 from fauna.access.secrets.key_lines import DamagedKeys
 from fauna.access.secrets.row_keys import FILE, RowKeys
 from fauna.access.secrets.shredded_keys import DamagedList, ShreddedKeys
 from fauna.backup.blocks import check_size_and_hash, opened
-from fauna.backup.container import SUFFIX, FileWriter
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import KEYS, Element, Manifest
+from fauna.backup.new_files import NewFiles
 from fauna.backup.secrets import Key
-
-PREFIX: Final = "row-keys-"
-
-
-def file_name(number: int) -> str:
-    """Return the name of the key file of run `number`."""
-    return f"{PREFIX}{number}{SUFFIX}"
+from fauna.backup.target import reading, store_of
+from fauna.stores.location import Location
+from fauna.stores.store import Store
 
 
-def write_keys(keys: RowKeys, path: Path, writer: FileWriter, first: int, last: int) -> Element:
+def write_keys(keys: RowKeys, files: NewFiles, first: int, last: int) -> Element:
     """Write the keys whose change numbers are from `first` to `last`."""
-    content = 0
-    try:
+    with files.writer(KEYS, 0, first, last) as writer:
         for line in key_lines.lines(keys, first - 1, last):
-            data = line.encode() + b"\n"
-            writer.write(data)
-            content += len(data)
+            writer.write(line.encode() + b"\n")
         digest = writer.finish()
-    except BaseException:
-        writer.abandon()
-        raise
-    return Element(path.name, KEYS, 0, first, last, 0, 0, "", "", writer.size, digest, content)
+    return Element(writer.name, KEYS, 0, first, last, 0, 0, "", "", writer.size, digest, writer.content)
 
 
-def write_list(keys: RowKeys, database: str, directory: Path) -> None:
-    """Write the current list of destroyed keys."""
+def write_list(keys: RowKeys, database: str, location: Location) -> None:
+    """Write the current list of destroyed keys; raise OSError if that fails."""
     as_of_us = time.time_ns() // 1000
-    ShreddedKeys(database, as_of_us, tuple(keys.shredded())).write(directory)
+    store_of(location).write(shredded_keys.FILE, ShreddedKeys(database, as_of_us, tuple(keys.shredded())).encoded())
 
 
 # ── restoring ──
 
 
-def restore_keys(source: Path, manifest: Manifest, key: Key | None, data: Path, given: Path | None) -> ShreddedKeys | None:
+def restore_keys(source: Store, manifest: Manifest, key: Key | None, data: Path, given: Path | None) -> ShreddedKeys | None:
     """Put the backup's keys into the data directory `data`, except the destroyed ones.
 
     Destroyed keys are those in the backup's list and in the file or directory `given`. Return the list that was applied, or
     None if the backup has no keys. Failures raise BackupError.
     """
     elements = list(manifest.elements(KEYS, 0))
-    lists = [_read(given, manifest.database)] if given is not None else []
-    if not elements:
-        return None
-    if (source / shredded_keys.FILE).exists():
-        lists.append(_read(source, manifest.database))
+    try:
+        lists = [shredded_keys.read(given, manifest.database)] if given is not None else []
+        if not elements:
+            return None
+        with reading(shown := source.shown(shredded_keys.FILE)), suppress(FileNotFoundError):
+            lists.append(shredded_keys.decoded(source.read(shredded_keys.FILE)[0], manifest.database, shown))
+    except DamagedList as problem:
+        raise BackupError(str(problem)) from None
     keys = RowKeys(data / FILE)
     try:
         for element in elements:
-            key_lines.take_over(keys, _lines(source, element, manifest.database, key))
+            for lines in _sections(_lines(source, element, manifest.database, key)):
+                key_lines.take_over(keys, lines)
         applied = shredded_keys.merged(lists)
         if applied is not None:
             keys.destroy(applied.keys)
-            applied.write(data)
+            store_of(data).write(shredded_keys.FILE, applied.encoded())
         keys.sync()
         return applied
     except DamagedKeys as problem:
@@ -83,20 +78,25 @@ def restore_keys(source: Path, manifest: Manifest, key: Key | None, data: Path, 
         keys.close()
 
 
-def check_keys(source: Path, element: Element, manifest: Manifest, key: Key | None) -> None:
+def check_keys(source: Store, element: Element, manifest: Manifest, key: Key | None) -> None:
     """Raise Damaged if a key file differs from what was written."""
     for _ in _lines(source, element, manifest.database, key):
         pass
 
 
-def _read(path: Path, database: str) -> ShreddedKeys:
-    try:
-        return shredded_keys.read(path, database)
-    except DamagedList as problem:
-        raise BackupError(str(problem)) from None
+def _sections(lines: Iterator[bytes]) -> Iterator[Iterator[bytes]]:
+    """Split a merged file before each header."""
+    headers = 0
+
+    def section(line: bytes) -> int:
+        nonlocal headers
+        headers += line.startswith(b"{")
+        return headers
+
+    return (each for _, each in groupby(lines, section))
 
 
-def _lines(source: Path, element: Element, database: str, key: Key | None) -> Iterator[bytes]:
+def _lines(source: Store, element: Element, database: str, key: Key | None) -> Iterator[bytes]:
     with opened(source, element, database, key) as reader:
         rest = b""
         for content in reader.chunks():

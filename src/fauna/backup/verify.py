@@ -12,18 +12,21 @@ import apsw
 from fauna.backup import manifest as manifests
 from fauna.backup.blocks import check_size_and_hash, opened, stored_blocks
 from fauna.backup.chain_cursor import ChainCursor
-from fauna.backup.errors import Damaged
+from fauna.backup.errors import BackupError, Damaged, Missing
 from fauna.backup.manifest import BLOCKS, FULL, KEYS, Element, Manifest
 from fauna.backup.progress import Step, Watcher, unwatched
 from fauna.backup.restorable import Span, restorable
 from fauna.backup.row_keys import check_keys
 from fauna.backup.secrets import Key, Secret
+from fauna.backup.target import store_of
 from fauna.chain.encoding import Header, Malformed, genesis
 from fauna.encryption import keyring
 from fauna.shard.sealed_images import remove_image, write_image
 from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.shard.sqlite.connection import Configure, open_connection
 from fauna.shard.sqlite.settings import EngineSettings
+from fauna.stores.location import Location
+from fauna.stores.store import Store
 from fauna.upgrade.virtual_indexes import integrity_problems
 
 PROBLEMS_MAX: Final = 100
@@ -45,13 +48,14 @@ class Verified:
 
 
 def verify(
-    source: Path, configure: Configure, secret: Secret | None = None, *, scratch: Path | None = None, watcher: Watcher = unwatched
-) -> Verified:
-    """Read the whole backup in `source`; raise BackupError if it is not a backup or the secret is wrong.
+    location: Location, configure: Configure, secret: Secret | None = None, *, scratch: Path | None = None,
+    watcher: Watcher = unwatched,
+) -> Verified:  # fmt: skip
+    """Read the whole backup; raise BackupError if it is not a backup or the secret is wrong.
 
     `configure` sets up the engine's connections. Copies are extracted into `scratch`, one at a time.
     """
-    found = Verified()
+    found, source = Verified(), store_of(location)
     try:
         manifest, key = manifests.read(source, secret)
     except Damaged as problem:
@@ -60,10 +64,10 @@ def verify(
     found.oldest_us, found.newest_us = manifest.oldest_us, manifest.newest_us
     with keyring.scratch_directory("fauna-verify-", scratch) as directory:
         verifying = _VerifyRun(source, manifest, key, configure, directory, watcher, found)
-        for shard in range(manifest.shards):
-            verifying.shard(shard)
-        verifying.keys()
+        verifying.all()
     intact = verifying.intact
+    if verifying.missing and set(verifying.missing) - manifests.load(source, secret).files:
+        raise BackupError(f"archiving has replaced files of '{source}' while they were verified: run the command again")
     runs = [replace(run, elements=tuple([intact.get(each.file, each) for each in run.elements])) for run in manifest.taken]
     found.restorable = restorable(replace(manifest, taken=tuple(runs)), lambda element: element.file in intact)
     return found
@@ -71,7 +75,7 @@ def verify(
 
 class _VerifyRun:
     def __init__(
-        self, source: Path, manifest: Manifest, key: Key | None, configure: Configure, scratch: Path, watcher: Watcher,
+        self, source: Store, manifest: Manifest, key: Key | None, configure: Configure, scratch: Path, watcher: Watcher,
         found: Verified,
     ) -> None:  # fmt: skip
         self._source = source
@@ -84,37 +88,37 @@ class _VerifyRun:
         self._total = sum(element.size for taken in manifest.taken for element in taken.elements)
         self._done = 0
         self.intact: dict[str, Element] = {}  # by file, with what its blocks show
+        self.missing: list[str] = []
 
-    def shard(self, shard: int) -> None:
-        blocks = list(self._manifest.elements(BLOCKS, shard))
-        copies = list(self._manifest.elements(FULL, shard))
-        if not blocks and not copies:
-            self._problem(f"shard {shard} is missing from the backup")
-            return
-        self._check_order(shard, blocks, copies)
-        known = {each.last: each.head for each in (*blocks, *copies)}
-        for element in (*copies, *blocks):
+    def all(self) -> None:
+        """Check the newest increments first, because archiving soon merges and deletes them."""
+        known: dict[int, dict[int, str]] = {}
+        for shard in range(self._manifest.shards):
+            blocks = list(self._manifest.elements(BLOCKS, shard))
+            copies = list(self._manifest.elements(FULL, shard))
+            if blocks or copies:
+                self._check_order(shard, blocks, copies)
+            else:
+                self._problem(f"shard {shard} is missing from the backup")
+            known[shard] = {each.first - 1: each.previous for each in blocks[:1]}
+            known[shard] |= {each.last: each.head for each in (*blocks, *copies)}
+        newest_first = [each for run in reversed(self._manifest.taken) for each in run.elements if each.shard in known]
+        for element in sorted(newest_first, key=lambda each: each.kind == FULL):
             self._found.files += 1
             try:
                 if element.kind == FULL:
-                    self._copy(element, known)
+                    self._copy(element, known[element.shard])
+                elif element.kind == KEYS:
+                    check_keys(self._source, element, self._manifest, self._key)
+                    self.intact[element.file] = element
                 else:
                     self._blocks(element)
             except Damaged as problem:
                 text = str(problem)
-                self._problem(text if element.file in text else f"'{self._source / element.file}': {text}")
+                self._problem(text if element.file in text else f"'{self._source.shown(element.file)}': {text}")
+                self.missing += [element.file] if isinstance(problem, Missing) else []
             self._done += element.size
             self._watcher(Step("verifying", self._done, self._total))
-
-    def keys(self) -> None:
-        """Check the key files of encrypted values."""
-        for element in self._manifest.elements(KEYS, 0):
-            self._found.files += 1
-            try:
-                check_keys(self._source, element, self._manifest, self._key)
-                self.intact[element.file] = element
-            except Damaged as problem:
-                self._problem(str(problem))
 
     def _problem(self, text: str) -> None:
         if len(self._found.problems) < PROBLEMS_MAX:
@@ -125,10 +129,12 @@ class _VerifyRun:
         height, head = (0, genesis(self._manifest.database, shard).hex())
         if blocks and copies and blocks[0].first > 1 or not blocks:
             height, head = copies[0].last, copies[0].head
+            if blocks and blocks[0].first <= height:  # earlier runs have expired; the copy has the preceding block
+                height, head = blocks[0].first - 1, blocks[0].previous
         for each in blocks:
             if (each.first, each.previous) != (height + 1, head):
                 self._problem(
-                    f"'{self._source / each.file}' begins with block {each.first} after the hash {each.previous}: "
+                    f"'{self._source.shown(each.file)}' begins with block {each.first} after the hash {each.previous}: "
                     f"expected block {height + 1} of shard {shard} after the hash {head}"
                 )
             height, head = each.last, each.head

@@ -3,6 +3,7 @@
     target                      how a checkpoint is exported
     /mnt/witness/               as its own file, checkpoint-20261101T120000.123456Z.json, written atomically
     /mnt/witness/shop.jsonl     as a line of that file
+    s3://bucket/path            as its own object, with the same name
     https://host/path           as the body of a POST; any 2xx response is success, and redirects are not followed
 
 A failed export is retried with increasing delays before the next checkpoint is made. `outcomes()` has the results.
@@ -26,6 +27,8 @@ from fauna.chain.lines import append_line, replace_file
 from fauna.clock import Clock, SystemClock
 from fauna.errors import FaunaError
 from fauna.settings import problem_of_target
+from fauna.stores.bucket_url import SCHEME, BadLocation
+from fauna.stores.location import store_at
 from fauna.tls_client import verifying_context
 
 log = logging.getLogger("fauna.witness")
@@ -58,6 +61,8 @@ def exporter(target: str, ca_file: str = "") -> Export:
         raise WitnessError(problem)
     if "://" not in target:
         return _to_path(target)
+    if target.startswith(SCHEME):
+        return _to_bucket(target)
     parts = urlsplit(target)
     return partial(_post, parts, _tls(ca_file) if parts.scheme == "https" else None)
 
@@ -85,6 +90,24 @@ def _to_path(target: str) -> Export:
             (to_directory if target.endswith("/") or path.is_dir() else to_file)(checkpoint)
         except OSError as problem:
             raise WitnessError(f"cannot write '{path}': {problem.strerror}") from None
+
+    return export
+
+
+def _to_bucket(target: str) -> Export:
+    try:
+        store = store_at(target)
+        store.must_be_configured()
+    except BadLocation as problem:
+        raise WitnessError(str(problem)) from None
+    except OSError as problem:
+        raise WitnessError(problem.strerror) from None
+
+    def export(checkpoint: Checkpoint) -> None:
+        try:
+            store.write(file_name(checkpoint), f"{checkpoint.to_text()}\n".encode("ascii"))
+        except OSError as problem:
+            raise WitnessError(f"cannot write to '{store}': {problem.strerror}") from None
 
     return export
 

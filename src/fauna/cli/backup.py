@@ -3,6 +3,7 @@
   faunadb backup /backups/shop              back up the local server or query node to a directory on its disk
   faunadb backup /backups/shop              run again to add the changes since the last backup
   faunadb backup /backups/shop --full       add a new full copy, which makes restoring faster
+  faunadb backup 's3://bucket/shop?endpoint=host'    back up to an S3-compatible bucket, with the server's AWS_… credentials
   faunadb backup DIR --data ./shop-data     back up a data directory, also while programs use it
   faunadb backup DIR --data ./faunadb-cluster    back up a cluster on this machine
   faunadb backup DIR --cluster etcd://…/shop --certificates TLS    back up a remote cluster to this machine
@@ -31,7 +32,6 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final
 
-from fauna.backup.directory_lock import must_be_local
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
 from fauna.backup.progress import Step, Watcher
@@ -39,12 +39,14 @@ from fauna.backup.restorable import shown_spans
 from fauna.backup.runner import DONE, RUNNING, Added
 from fauna.backup.runner import Progress as RunProgress
 from fauna.backup.secrets import Secret
+from fauna.backup.target import store_of
 from fauna.cli.backup_options import add_secret, given_secret, named_secret, progress_watcher, secret_files, warn
 from fauna.cli.sql import add_connection, connector
 from fauna.errors import FaunaError, InUse
 from fauna.link.interface import Link
 from fauna.progress import Progress, shown_bytes
 from fauna.settings import Settings, with_key
+from fauna.stores.store import Store
 
 _POLL_S: Final = 0.1
 
@@ -73,7 +75,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "what",
         metavar="DEST | verify SRC",
         nargs="+",
-        help="the directory to back up to (DEST), or 'verify' and the backup directory to check (SRC)",
+        help="the directory or s3:// URL to back up to (DEST), or 'verify' and the backup to check (SRC)",
     )
 
 
@@ -92,10 +94,13 @@ def run(args: argparse.Namespace) -> int:
     from fauna.cli import cluster_backup
 
     if verifies:
-        source = Path(args.what[1])
-        return cluster_backup.verify(args, source) if is_of_cluster(source) else _verify(args, source)
-    target = Path(args.what[0])
-    must_be_local(target)
+        try:
+            verify = cluster_backup.verify if is_of_cluster(source := store_of(args.what[1])) else _verify
+        except BackupError as problem:
+            print(f"faunadb: {problem}", file=sys.stderr)
+            return 2
+        return verify(args, source)
+    target = store_of(args.what[0])
     is_cluster = cluster_backup.is_cluster(args)
     if not is_cluster and args.data is None:
         return _of_server(args, target)
@@ -106,7 +111,7 @@ def run(args: argparse.Namespace) -> int:
 # ── taking a backup ──
 
 
-def _of_directory(args: argparse.Namespace, target: Path) -> int:
+def _of_directory(args: argparse.Namespace, target: Store) -> int:
     from fauna.backup.create import take
     from fauna.follow.ledger_mark import is_ledger
     from fauna.ledger.start import open_stopped
@@ -126,33 +131,34 @@ def _of_directory(args: argparse.Namespace, target: Path) -> int:
             completed = take(instance.backups.source, target, secret, full=args.full, watcher=progress_watcher(progress))
         finally:
             progress.end()
-    _print(asdict(Added.of(completed).ending(RunProgress(), target.absolute())), args.json)
+    _print(asdict(Added.of(completed).ending(RunProgress(), target)), args.json)
     return 0
 
 
-def _of_owner(args: argparse.Namespace, target: Path, secret: Secret | None, settings: Settings) -> int:
+def _of_owner(args: argparse.Namespace, target: Store, secret: Secret | None, settings: Settings) -> int:
     """Ask the process that has the directory open to take the backup."""
     from fauna.client.embedded_link import open_link
 
     with contextlib.closing(open_link(args.data, None, settings)) as link:
         link.run("START TRANSACTION READ ONLY")  # keeps the owner until the outcome has been read
         given = None if secret is None else (secret.value, secret.from_file)
-        found = _watched(args, link, lambda: link.start_backup(str(target.absolute()), given, full=args.full))
-    _print(found, args.json, "" if target.exists() else " on the disk of the process that has the directory open")
+        found = _watched(args, link, lambda: link.start_backup(target.address, given, full=args.full))
+    is_here = target.directory is None or target.directory.exists()
+    _print(found, args.json, "" if is_here else " on the disk of the process that has the directory open")
     return 0
 
 
-def _of_server(args: argparse.Namespace, target: Path) -> int:
+def _of_server(args: argparse.Namespace, target: Store) -> int:
     """Ask the server to take the backup. The server writes to its own disk and reads the secret there."""
     files = [str(Path(file).absolute()) if file else "" for file in secret_files(args)]
     with contextlib.closing(connector(args, ask=sys.stdin.isatty(), existing=True)()) as link:
 
         def start() -> None:
-            _call(link, "CALL fauna.backup(%s, %s, %s, %s)", (str(target.absolute()), int(args.full), *files))
+            _call(link, "CALL fauna.backup(%s, %s, %s, %s)", (target.address, int(args.full), *files))
             warn([row[2] for row in link.run("SHOW WARNINGS").rows])
 
         found = _watched(args, link, start)
-    _print(found, args.json, " on the server's disk")
+    _print(found, args.json, "" if target.directory is None else " on the server's disk")
     return 0
 
 
@@ -199,7 +205,7 @@ def _print(found: dict[str, Any], as_json: bool, where: str = "") -> None:
 # ── verifying ──
 
 
-def _verify(args: argparse.Namespace, source: Path) -> int:
+def _verify(args: argparse.Namespace, source: Store) -> int:
     from fauna.backup.verify import verify
     from fauna.execute.engine import configure as configure_connection
 
@@ -229,7 +235,7 @@ def _verify(args: argparse.Namespace, source: Path) -> int:
     return 1 if found.problems else 0
 
 
-def _restored_problems(args: argparse.Namespace, source: Path, watcher: Watcher) -> list[str]:
+def _restored_problems(args: argparse.Namespace, source: Store, watcher: Watcher) -> list[str]:
     """Restore the backup to its latest point and return the problems that `faunadb verify` finds in it."""
     from fauna.backup.restore import restore
     from fauna.encryption import keyring

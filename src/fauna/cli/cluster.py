@@ -158,7 +158,7 @@ def _configure_up(action: argparse.ArgumentParser) -> None:
         "--port", type=int, default=0, metavar="P", help="port on which a new cluster accepts MySQL clients [any free port]"
     )
     action.add_argument(
-        "--from-backup", type=Path, metavar="SRC", help="initialize the cluster from a cluster backup taken with `faunadb backup`"
+        "--from-backup", metavar="SRC", help="initialize the cluster from a cluster backup taken with `faunadb backup`"
     )
     action.add_argument("--to-time", metavar="TIME", help=f"with --from-backup, {TO_TIME_HELP}")
     add_secret(action)
@@ -211,6 +211,7 @@ def _up_from_backup(args: argparse.Namespace) -> int:
     from fauna.backup.cluster.manifest import read
     from fauna.backup.cluster.new_cluster import fill, start_and_add_nodes
     from fauna.backup.cluster.restore import shards_at
+    from fauna.backup.target import store_of
     from fauna.cli.backup_options import given_secret, progress_watcher
     from fauna.cluster.local.starting import start
 
@@ -218,13 +219,14 @@ def _up_from_backup(args: argparse.Namespace) -> int:
         raise StartError(f"{args.data} already contains a cluster", "give another directory with --data")
     at_us = time_us_of(args.to_time) if args.to_time is not None else None
     secret = given_secret(args)
-    shards = shards_at(args.from_backup, read(args.from_backup, secret)[0], at_us)
+    source = store_of(args.from_backup)
+    shards = shards_at(source, read(source, secret)[0], at_us)
     if args.shards not in (None, shards):
         raise StartError(f"the backup's number of shards is {shards}, not {args.shards}", "omit --shards")
     tell, progress = _steps(), Progress("restore", quiet=not sys.stderr.isatty())
     cluster = LocalCluster.make(args.data, 1, args.coordinator or "", args.port, shards).with_chain(args.chain)
     try:
-        fill(cluster, args.from_backup, secret, at_us, progress_watcher(progress), lambda text: tell(f"warning: {text}"))
+        fill(cluster, source, secret, at_us, progress_watcher(progress), lambda text: tell(f"warning: {text}"))
     finally:
         progress.end()
     tell("restored the backup to the first data node" + " of each shard" * (shards > 1))

@@ -8,17 +8,17 @@ import json
 import sys
 import time
 from dataclasses import asdict, replace
-from pathlib import Path
 
 from fauna.backup.cluster.manifest import CHANGES, GroupBackup, Taken
 from fauna.backup.cluster.periods import restorable
 from fauna.backup.errors import BackupError, Damaged
-from fauna.backup.manifest import shown_utc
+from fauna.backup.manifest import shown_utc, sizes_in
 from fauna.backup.restorable import shown_spans
 from fauna.cli.backup_options import given_secret, progress_watcher, warn
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.tls import client_context
 from fauna.progress import Progress, shown_bytes
+from fauna.stores.store import Store
 
 
 def is_cluster(args: argparse.Namespace) -> bool:
@@ -27,7 +27,7 @@ def is_cluster(args: argparse.Namespace) -> bool:
     return bool(args.cluster or args.certificates or args.data is not None and (args.data / FILE_NAME).exists())
 
 
-def take(args: argparse.Namespace, target: Path) -> int:
+def take(args: argparse.Namespace, target: Store) -> int:
     from fauna.backup.cluster.create import Backup
     from fauna.backup.risks import INITIAL_SQL_INCOMPLETE
     from fauna.cli.cluster_target import cluster_target_of
@@ -44,14 +44,14 @@ def take(args: argparse.Namespace, target: Path) -> int:
             progress.end()
             peers.close()
     warn(filter(None, [writer.saved.warning]))
-    taken, spans = _summary(added), shown_spans(restorable(writer.saved, target))
+    taken, spans = _summary(added), shown_spans(restorable(writer.saved, sizes_in(target)))
     taken = replace(taken, files=(*taken.files, *[file for history in added.histories for file in history.files]))
     if args.json:
-        print(json.dumps({"state": "done", "target": str(target.absolute()), **_shown(taken), "restorable": spans}, indent=1))
+        print(json.dumps({"state": "done", "target": target.address, **_shown(taken), "restorable": spans}, indent=1))
         return 0
     what = "incremental" if all(run.kind == CHANGES for run in added.taken) else "full copy"
     size, at = shown_bytes(sum(file.size for file in taken.files)), shown_utc(taken.at_us)
-    print(f"{target.absolute()}: backup {taken.number}, {what}, {size} from {taken.node}; as of {at}")
+    print(f"{target.address}: backup {taken.number}, {what}, {size} from {taken.node}; as of {at}")
     print(f"restorable: {spans}")
     return 0
 
@@ -71,7 +71,7 @@ def _shown(taken: Taken) -> dict[str, object]:
     return {**asdict(taken), "at": shown_utc(taken.at_us), "bytes": sum(file.size for file in taken.files)}
 
 
-def verify(args: argparse.Namespace, source: Path) -> int:
+def verify(args: argparse.Namespace, source: Store) -> int:
     from fauna.backup.cluster.verify import problems
 
     progress = Progress("backup", quiet=args.json)

@@ -2,6 +2,7 @@
 
   faunadb restore /backups/shop --data ./shop-data                                    to the end of the backup
   faunadb restore /backups/shop --data ./shop-data --to-time '2026-12-01 09:30:00'    to a point in time (UTC)
+  faunadb restore 's3://bucket/shop?endpoint=host' --data ./shop-data                 from a bucket, with AWS_… credentials
   faunadb restore /backups/shop --data ./shop-data --to-block 0:1234                  to the commit of this block
 
 A cluster backup is restored as the first data node of a new cluster; `faunadb cluster up --from-backup SRC` creates a whole
@@ -41,7 +42,7 @@ _BLOCK: Final = re.compile(r"(\d{1,4}):(\d{1,18})", re.ASCII)
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("source", metavar="SRC", type=Path, help="the backup directory to restore from")
+    parser.add_argument("source", metavar="SRC", help="the backup directory or s3:// URL to restore from")
     parser.add_argument("--data", "--path", metavar="DIR", type=Path, required=True, help="the data directory to create")
     until = parser.add_mutually_exclusive_group()
     until.add_argument("--to-time", metavar="TIME", help=TO_TIME_HELP)

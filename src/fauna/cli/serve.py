@@ -32,7 +32,7 @@ from fauna.settings import BY_NAME, KEYS, SETTINGS, Setting, Settings, load
 _NOT_FOR_QUERY_NODES: Final = {
     "give it to the data nodes": ("shards", "chain"),
     "set it in the data nodes' mariadb.cnf": ("innodb_ft_min_token_size", "innodb_ft_max_token_size", "innodb_stats_auto_recalc"),
-    "it applies only to a standalone server": ("online_ddl_min_rows", "ngram_token_size"),
+    "it applies only to a standalone server": ("online_ddl_min_rows", "ngram_token_size", "restore_if_empty"),
 }
 
 
@@ -90,11 +90,14 @@ def run(args: argparse.Namespace) -> int:
     settings = settings_of(args)
     if args.cluster or args.certificates:
         return _query_node(args, settings)
-    must_be_free(settings.data)
+    if not settings.restore_if_empty:  # a restore checks the directory itself, and clears what an interrupted one has left
+        must_be_free(settings.data)
     from fauna.execute.engine import configure_library
     from fauna.server.standalone import serve
 
     configure_library()
+    if settings.restore_if_empty:
+        _restore_if_empty(settings)
     if args.promote:
         from fauna.follow.ledger_mark import is_ledger
 
@@ -104,6 +107,18 @@ def run(args: argparse.Namespace) -> int:
             from fauna.follow.start import promote
         promote(settings)
     return int(serve(settings))
+
+
+def _restore_if_empty(settings: Settings) -> None:
+    from fauna.progress import Progress
+    from fauna.server.first_restore import restore_if_empty
+
+    progress = Progress("restore")
+    try:
+        restore_if_empty(settings, lambda step: progress(step.done / (step.total or 1), step.what))
+    finally:
+        progress.end()
+    must_be_free(settings.data)
 
 
 def ignored_by_query_node(settings: Settings) -> Iterator[str]:

@@ -31,6 +31,7 @@ _REST_S: Final = 0.02
 _LEAP_US: Final = 30 * 86_400_000_000
 _DOUBT_S: Final = 86_400.0
 _ENTRIES: Final = "catalog_entries"
+_ARCHIVE_WAIT_US: Final = 7 * 86_400_000_000  # after which failed archiving no longer delays pruning
 
 
 @immutable
@@ -61,6 +62,7 @@ class Retention:
         self._shards = shards
         self._catalog = catalog
         self._clock = clock
+        self.archived_us: Callable[[], int] | None = None  # with archiving: the time up to which commits are backed up
         self._done: set[tuple[int, str]] = set()  # dropped tables whose history is fully pruned
         self._history, self._scanned_to = RetentionHistory(), 0  # with the latest block that it has
         self._scanning = threading.Lock()
@@ -95,6 +97,18 @@ class Retention:
                     found.append(Kept(f"t{number}", last.schema, last.name, ended_us))
         return found
 
+    def _once_archived(self, tables: list[Kept]) -> list[Kept]:
+        """Postpone the pruning of commits that archiving has not saved, because no time after them could be restored."""
+        if self.archived_us is None:
+            return tables
+        until_us = max(self.archived_us(), self._clock.system_us() - _ARCHIVE_WAIT_US)
+        current = {table.physical for table in self._catalog().tables()}
+        return [
+            Kept(each.physical, each.schema, each.name, min(each.limit_us, until_us))
+            for each in tables
+            if each.physical in current or each.limit_us <= until_us  # a dropped table is pruned only once
+        ]
+
     def has_clock_leapt(self) -> bool:
         """Return whether the clock, a day ago by its own reading, was already far past the last commit of that time."""
         earlier_us = self._clock.system_us() - round(_DOUBT_S * 1e6)
@@ -115,7 +129,7 @@ class Retention:
         Raise error 1205 if a file stays busy.
         """
         pruned: list[PrunedTable] = []
-        tables = self.tables()
+        tables = self._once_archived(self.tables())
         ended = {table.physical for table in tables} - {table.physical for table in self._catalog().tables()}
         for shard in self._shards():
             limits = {t.physical: t.limit_us for t in tables if (shard.number, t.physical) not in self._done}

@@ -14,10 +14,10 @@ import pytest
 from fauna.backup.cluster.manifest import read, write
 from fauna.backup.cluster.restore import restore
 from fauna.backup.cluster.served import ServedCluster
-from fauna.backup.directory_lock import locked
 from fauna.backup.errors import Stopped
 from fauna.backup.progress import Step, unwatched
 from fauna.backup.secrets import read_key
+from fauna.backup.target import locked
 from fauna.cli import main
 from fauna.cli.backup_options import time_us_of
 from fauna.cluster.chain.requests import LedgerConnection
@@ -25,6 +25,7 @@ from fauna.cluster.enrollment import Restored
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.tls import client_context
 from fauna.cluster_ledger.store import Store
+from fauna.stores.folder import Folder
 from tests.cluster.chain.support import behind_the_back, now, query_node, rows
 from tests.harness import faunadb
 from tests.harness.local_cluster import running, until
@@ -109,7 +110,7 @@ def test_a_backup_waits_for_another_writer_and_can_be_stopped(client, tmp_path):
         run(client, f"CALL fauna.backup('{tmp_path}')")
         until(lambda: "waiting for another backup" in status(client)["what"], "the backup does not wait")
 
-    with locked(tmp_path):
+    with locked(Folder(tmp_path)):
         start()
         assert errno(client, f"CALL fauna.backup('{tmp_path}')") == 1105
         run(client, "CALL fauna.backup_stop()")
@@ -127,7 +128,7 @@ def test_a_stop_during_a_copy_leaves_nothing(served, tmp_path):
             raise Stopped("stopped")
 
     with pytest.raises(Stopped):
-        served().take(tmp_path / "backup", None, stop, full=False, scheduled=False)
+        served().take(Folder(tmp_path / "backup"), None, stop, full=False)
     assert steps.count("copying server") == 1, "no other node is tried"
     assert os.listdir(tmp_path / "backup") == ["LOCK"]
 
@@ -135,25 +136,25 @@ def test_a_stop_during_a_copy_leaves_nothing(served, tmp_path):
 def test_only_a_commit_makes_a_scheduled_run_due(cluster, client, served, tmp_path):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY)")
     target, nodes = tmp_path / "backup", [served(), served()]
-    added = nodes[0].take(target, None, unwatched, full=False, scheduled=True)
+    added = nodes[0].archive(Folder(target), None, unwatched, 0)
     for statement in ("INSERT INTO t VALUES (1)", "CREATE USER late", "DROP USER late"):
         run(client, "SELECT * FROM t FOR SYSTEM_TIME AS OF NOW(6)")  # which ticks
         await_heartbeats(cluster, 1)
-        assert [node.archived(target, None) for node in nodes] == [added, added]
-        assert nodes[1].take(target, None, unwatched, full=False, scheduled=True) == added
+        assert [node.archived(Folder(target), None) for node in nodes] == [added, added]
+        assert nodes[1].archive(Folder(target), None, unwatched, 0) == added
         run(client, statement)
-        assert [node.archived(target, None) for node in nodes] == [None, None]
-        earlier, added = added, nodes[0].take(target, None, unwatched, full=False, scheduled=True)
+        assert [node.archived(Folder(target), None) for node in nodes] == [None, None]
+        earlier, added = added, nodes[0].archive(Folder(target), None, unwatched, 0)
         assert added.number > earlier.number
 
 
 def test_a_restored_ledger_has_the_blocks_up_to_the_moment_and_no_others(cluster, client, served, tmp_path):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY)")
-    served().take(tmp_path / "backup", None, unwatched, full=False, scheduled=False)
+    served().take(Folder(tmp_path / "backup"), None, unwatched, full=False)
     run(client, "INSERT INTO t VALUES " + ", ".join(f"({number})" for number in range(20)))
     at_us = time_us_of(now(client).strip("'"))
     run(client, "DELETE FROM t")
-    served().take(tmp_path / "backup", None, unwatched, full=False, scheduled=False)
+    served().take(Folder(tmp_path / "backup"), None, unwatched, full=False)
     run(client, "SELECT * FROM t FOR SYSTEM_TIME AS OF NOW(6)")
     restore(tmp_path / "backup", tmp_path / "node", None, at_us, unwatched, 0, pytest.fail)
     chain = Restored.read(tmp_path / "node").chain

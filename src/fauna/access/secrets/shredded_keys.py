@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any, Final
 
 from fauna.clock import shown
-from fauna.directories import sync_directory, write_private
 from fauna.errors import FaunaError
 from fauna.nodes import immutable
 
@@ -37,27 +36,32 @@ class ShreddedKeys:
     as_of_us: int
     keys: tuple[tuple[bytes, int], ...]
 
-    def write(self, directory: Path) -> None:
-        """Durably replace the list in `directory`."""
+    def encoded(self) -> bytes:
+        """Return the content of `FILE`."""
         found: dict[str, Any] = {
             "format": _FORMAT, "database": self.database, "as_of_us": self.as_of_us, "as_of": f"{shown(self.as_of_us)} UTC",
             "keys": [[number.hex(), at_us] for number, at_us in self.keys],
         }  # fmt: skip
         found["check"] = _check(found)
-        write_private(directory / FILE, json.dumps(found, indent=1).encode())
-        sync_directory(directory)
+        return json.dumps(found, indent=1).encode()
 
 
 def read(path: Path, database: str) -> ShreddedKeys:
     """Read the list from a file, or from a directory that contains one.  May raise DamagedList."""
     path = path / FILE if path.is_dir() else path
     try:
-        found = json.loads(path.read_bytes())
+        return decoded(path.read_bytes(), database, str(path))
+    except OSError as failed:
+        raise DamagedList(f"cannot read '{path}': {failed.strerror}") from None
+
+
+def decoded(content: bytes, database: str, path: str) -> ShreddedKeys:
+    """Parse the content of the file at `path`.  May raise DamagedList."""
+    try:
+        found = json.loads(content)
         check = found.pop("check")
         keys = tuple([(bytes.fromhex(number), int(at_us)) for number, at_us in found["keys"]])
         read = ShreddedKeys(str(found["database"]), int(found["as_of_us"]), keys)
-    except OSError as failed:
-        raise DamagedList(f"cannot read '{path}': {failed.strerror}") from None
     except ValueError, TypeError, KeyError, AttributeError:
         raise DamagedList(f"'{path}' is not a list of destroyed keys, as fauna.shred writes to shredded-keys.json") from None
     if found.get("format") != _FORMAT or check != _check(found):

@@ -11,7 +11,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import IO, Any, Final
 
-from fauna.backup import manifest as manifests
 from fauna.backup.cluster.ledger_copy import chain_of, ledger_file
 from fauna.backup.cluster.manifest import (
     CHANGES,
@@ -28,11 +27,13 @@ from fauna.backup.cluster.manifest import (
     write,
 )
 from fauna.backup.cluster.restore_point import take_point
+from fauna.backup.cluster.upkeep import files_to_delete, is_copy_due, without_expired
 from fauna.backup.container import SUFFIX, FileWriter
-from fauna.backup.directory_lock import LOCK, locked
-from fauna.backup.errors import BackupError, Stopped
+from fauna.backup.errors import BackupError, CannotWrite, NoBackup, Stopped
+from fauna.backup.manifest import FORMAT, sizes_in
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.secrets import Key, Secret
+from fauna.backup.target import locked, must_be_free, new_tag, store_of, writing
 from fauna.cluster.admin import group_of
 from fauna.cluster.chain.requests import LedgerConnection
 from fauna.cluster.failover.gtid import furthest, position_of
@@ -42,8 +43,8 @@ from fauna.cluster.mariadb.clone import pieces
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.topology import Group, shard_count
 from fauna.coordinator.protocol import Coordinator
-from fauna.directories import sync_directory
 from fauna.errors import FaunaError
+from fauna.stores.location import Location
 
 log = logging.getLogger("fauna")
 _IDLE_S_MAX: Final = 60.0
@@ -57,19 +58,6 @@ _LEDGER_START_S_MAX: Final = 10.0
 
 class ChangesGone(BackupError):
     """An error meaning that every member has purged the binlog since the last run."""
-
-
-class CannotWrite(BackupError):
-    """A failure to write the backup, which trying another member would not fix."""
-
-
-@contextlib.contextmanager
-def _disk_errors(path: Path) -> Iterator[None]:
-    """Report an OSError as a failure of the backup's disk rather than of the connection."""
-    try:
-        yield
-    except OSError as failed:
-        raise CannotWrite(f"cannot write '{path}': {failed.strerror}; the backup is unchanged") from None
 
 
 class Given:
@@ -104,13 +92,14 @@ class Backup:
 
     saved: GroupBackup
 
-    def __init__(self, coordinator: Coordinator, peers: Peers, target: Path, watcher: Watcher) -> None:
+    def __init__(self, coordinator: Coordinator, peers: Peers, target: Location, watcher: Watcher) -> None:
         self._coordinator = coordinator
         self.peers = peers
-        self._target = target
+        self._target = store_of(target)
         self._watcher = watcher
         self._ids: list[str] = []  # of the groups when the run began
-        self._directories: list[Path] = []  # that the run has written
+        self._written_files: list[str] = []  # by this run
+        self._tag = ""  # ends the names of its directories; see `new_tag`
         self._ledgers: dict[str, History] = {}  # the copies that still lack their binlogs, by group
         self._keeps_chain = False
 
@@ -118,34 +107,44 @@ class Backup:
         """Call `add`, and return the last run."""
         return self.add(secret, full=full).taken[-1]
 
-    def add(self, secret: Secret | None, *, full: bool, unless: Callable[[GroupBackup], bool] | None = None) -> GroupBackup:
+    def add(
+        self,
+        secret: Secret | None,
+        *,
+        full: bool,
+        unless: Callable[[GroupBackup], bool] | None = None,
+        retention_us: int | None = None,
+    ) -> GroupBackup:
         """Add a full copy on the first run or if `full`, and the commits since the last run. Return only what was added.
 
+        Archiving gives `retention_us`, and then takes full copies as they are due and lets old runs expire.
         Add nothing if `unless` is true of an existing backup. Raise BackupError, leaving the backup unchanged, if no member
         can supply the data or the directory holds something else.
         """
         self._ids = []
         self._ids, group = list(self.groups()), group_of(self._coordinator)
         with locked(self._target):
-            if manifests.exists(self._target):
+            try:
                 backup, key = read(self._target, secret)
                 backup.must_be_of(group.cluster, self._target)
-            else:
-                self._must_be_free()
+            except NoBackup:
+                must_be_free(self._target)
                 backup, key = begin(group.cluster, secret)
             self.saved = backup
             if not (backup.taken and unless is not None and unless(backup)):
-                self._grow(backup, key, full)
+                is_due = retention_us is not None and bool(backup.taken) and is_copy_due(backup, retention_us)
+                self._grow(backup, key, full or is_due, retention_us or 0)
             grown = self.saved
             return replace(
                 grown,
-                taken=grown.taken[len(backup.taken) :],
-                points=grown.points[len(backup.points) :],
-                histories=grown.histories[len(backup.histories) :],
+                taken=_after(grown.taken, backup.taken),
+                points=_after(grown.points, backup.points),
+                histories=_after(grown.histories, backup.histories),
             )
 
-    def _grow(self, before: GroupBackup, key: Key | None, full: bool) -> None:
-        self._directories, self._ledgers, self._keeps_chain = [], {}, False
+    def _grow(self, before: GroupBackup, key: Key | None, full: bool, retention_us: int) -> None:
+        self._written_files, self._ledgers, self._keeps_chain = [], {}, False
+        self._tag = new_tag() if self._target.directory is None else ""
         try:
             for id_ in self._ids:
                 if before.runs_of(id_) and not full:
@@ -153,13 +152,24 @@ class Backup:
             grown = (self._add_shards if len(self._ids) > 1 else self._add_only_shard)(before, key, full)
             grown = replace(grown, keeps_chain=self._keeps_chain, histories=(*grown.histories, *self._histories(grown, key)))
             self.groups()  # a shard that was added meanwhile may have taken rows away
-            with _disk_errors(self._target):
-                write(self._target, grown, key)
         except BaseException:
-            for directory in self._directories:
-                _remove(directory)
+            self._remove("")
             raise
+        grown = without_expired(grown, retention_us, sizes_in(self._target)) if retention_us else grown
+        with writing(self._target):  # a failed write may have succeeded, so the files stay
+            write(self._target, grown, key)
         self.saved = grown
+        with contextlib.suppress(OSError):  # the run is complete, and the next one tries again
+            self._target.remove(files_to_delete(grown, self._target.sizes()))
+
+    def _directory(self, kind: str, number: int) -> str:
+        """Return the prefix of the names of a run's or a ledger's files."""
+        return f"{kind}-{number}{self._tag}/"
+
+    def _remove(self, prefix: str) -> None:
+        """Remove the files of this run whose names begin so, if possible."""
+        with contextlib.suppress(OSError):
+            self._target.remove([name for name in self._written_files if name.startswith(prefix)])
 
     def _add_only_shard(self, backup: GroupBackup, key: Key | None, full: bool) -> GroupBackup:
         if backup.points:  # a restore would choose the last point instead of this run
@@ -209,18 +219,9 @@ class Backup:
             raise BackupError(f"a shard was added or removed during the backup, and '{self._target}' is unchanged: run it again")
         return found
 
-    def _must_be_free(self) -> None:
-        names = [each.name for each in self._target.iterdir()]
-        others = [name for name in names if not name.startswith((LOCK, FULL, CHANGES, LEDGER, HISTORY, manifests.NAME))]
-        if others:
-            raise BackupError(
-                f"the destination '{self._target}' contains '{min(others)}' and is not a backup: use a new directory"
-            )
-
     def _run(self, backup: GroupBackup, key: Key | None, id_: str, since: str, until: str = "") -> GroupBackup:
         """Fetch a group's copy, or its commits from `since` to at least `until`. The manifest is not written."""
         number = backup.taken[-1].number + 1 if backup.taken else 1
-        _remove(self._target / f"{FULL if since else CHANGES}-{number}")  # left by a killed run
         if not since:
             self._copy_ledger(backup, key, id_, None, _LEDGER_START_S_MAX)
         logged, at_us = self._close_time(self.groups()[id_]) if since else ("", 0)
@@ -242,7 +243,7 @@ class Backup:
     def _fetch(self, id_: str, kind: str, number: int, since: str, until: str, key: Key | None) -> Taken:
         """Write the files of the first member that can supply them."""
         problems: dict[str, str] = {}
-        self._directories.append(directory := self._target / f"{kind}-{number}")
+        directory = self._directory(kind, number)
         for again in range(_ROUNDS):
             self._pause(_PAUSE_S if again else 0)
             group = self.groups()[id_]
@@ -253,14 +254,13 @@ class Backup:
             for node in givers:
                 question = {"backup": since, "has": furthest(until, givers.get(group.primary or ""))}
                 try:
-                    _remove(directory)
                     with self.peers.asked(group.members[node].address, question, _IDLE_S_MAX) as (_, line):
                         taken = self._written(Given(node, line), kind, number, since, group.epoch, key)
                     if position_of(taken.gtid) < position_of(until):
                         raise BackupError(f"the node's binlog ends before {until}")
                     return replace(taken, group=id_)
                 except FaunaError as problem:
-                    _remove(directory)
+                    self._remove(directory)
                     if isinstance(problem, (CannotWrite, Stopped)):
                         raise
                     problems[node] = str(problem)
@@ -298,13 +298,13 @@ class Backup:
                         if kept is None or kept.start != start:
                             file = self._written_ledger(ledger, number, key)
                             if (replaced := self._ledgers.get(id_)) is not None:
-                                _remove(self._target / f"{LEDGER}-{replaced.number}")
+                                self._remove(self._directory(LEDGER, replaced.number))
                             self._ledgers[id_] = History(number, 0, id_, group.chain_id, start, since, "", (file,))
                         return
                 except CannotWrite, Stopped:
                     raise
                 except FaunaError as problem:
-                    _remove(self._target / f"{LEDGER}-{number}")
+                    self._remove(self._directory(LEDGER, number))
                     problems[node] = str(problem)
             if time.monotonic() > ends_s:
                 break
@@ -313,16 +313,8 @@ class Backup:
             log.warning("No ledger can be copied to the backup: %s", "; ".join(map(": ".join, problems.items())))
 
     def _written_ledger(self, ledger: LedgerConnection, number: int, key: Key | None) -> File:
-        self._directories.append(directory := self._target / f"{LEDGER}-{number}")
-        with _disk_errors(directory):
-            _remove(directory)
-            directory.mkdir(mode=0o700)
         content = ledger_file(ledger, lambda: self._watcher(Step("waiting for a copy of the ledger", 0, 0)))
-        header = {"format": manifests.FORMAT, "kind": LEDGER, "number": number, "name": LEDGER}
-        file = self._write(content, directory / f"{LEDGER}{SUFFIX}", header, key)
-        with _disk_errors(directory):
-            sync_directory(directory)
-        return file
+        return self._write(content, LEDGER, number, LEDGER, key)
 
     def _histories(self, backup: GroupBackup, key: Key | None) -> Iterator[History]:
         """Complete the copies of ledgers with the binlogs up to the end of the backup."""
@@ -332,7 +324,7 @@ class Backup:
             except CannotWrite, Stopped:
                 raise
             except BackupError as problem:
-                _remove(self._target / f"{LEDGER}-{copy.number}")
+                self._remove(self._directory(LEDGER, copy.number))
                 log.warning("The binlog that follows the ledger cannot be copied to the backup: %s", problem)
             else:
                 yield replace(copy, run=backup.taken[-1].number, gtid=taken.gtid, files=(*copy.files, *taken.files))
@@ -340,39 +332,26 @@ class Backup:
     # ── files ──
 
     def _written(self, given: Given, kind: str, number: int, since: str, epoch: int, key: Key | None) -> Taken:
-        directory = self._target / f"{kind}-{number}"
-        with _disk_errors(directory):
-            directory.mkdir(mode=0o700, exist_ok=True)
-        files = []
-        for name in given.head["files"]:
-            header = {"format": manifests.FORMAT, "kind": kind, "number": number, "name": str(name)}
-            files.append(self._write(given.file(), directory / f"{Path(str(name)).name}{SUFFIX}", header, key))
+        files = [self._write(given.file(), kind, number, str(name), key) for name in given.head["files"]]
         gtid, at_us = given.end(), time.time_ns() // 1000
-        with _disk_errors(directory):
-            sync_directory(directory)
-            sync_directory(self._target)
         versions = str(given.head["mariadb"]), str(given.head["faunadb"])
         return Taken(number, kind, at_us, given.node, epoch, since, gtid, *versions, tuple(files))
 
-    def _write(self, content: Iterator[bytes], path: Path, header: dict[str, Any], key: Key | None) -> File:
-        with _disk_errors(path):
-            writer, size = FileWriter(path, header, key), 0
-        try:
+    def _write(self, content: Iterator[bytes], kind: str, number: int, name: str, key: Key | None) -> File:
+        """Write one file. An OSError from `content` is a failure of the connection, not of the target."""
+        self._written_files.append(file := f"{self._directory(kind, number)}{Path(name).name}{SUFFIX}")
+        with writing(self._target):
+            writer = FileWriter(self._target, file, {"format": FORMAT, "kind": kind, "number": number, "name": name}, key)
+        with writer:
             for piece in content:
-                with _disk_errors(path):
+                with writing(self._target):
                     writer.write(piece)
-                    size += len(piece)
-                    self._watcher(Step(f"copying {header['name']}", size, 0))
-            with _disk_errors(path):
+                    self._watcher(Step(f"copying {name}", writer.content, 0))
+            with writing(self._target):
                 digest = writer.finish()
-        except BaseException:
-            writer.abandon()
-            raise
-        return File(f"{path.parent.name}/{path.name}", writer.size, digest, size)
+        return File(file, writer.size, digest, writer.content)
 
 
-def _remove(directory: Path) -> None:
-    with contextlib.suppress(OSError):
-        for file in directory.iterdir():
-            file.unlink()
-        directory.rmdir()
+def _after[T](grown: tuple[T, ...], before: tuple[T, ...]) -> tuple[T, ...]:
+    """Return the items that were appended; earlier ones may have expired."""
+    return grown[grown.index(before[-1]) + 1 :] if before and before[-1] in grown else grown

@@ -4,20 +4,22 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
 
 from fauna.backup.errors import BackupError
-from fauna.backup.manifest import FORMAT, NAME, parsed, read_sealed, shown_utc, write_sealed
+from fauna.backup.manifest import FORMAT, NEWEST_FORMAT, encoded_manifest, parsed, read_sealed, shown_utc, write_sealed
 from fauna.backup.secrets import Encryption, Key, Secret, new_key
+from fauna.backup.target import store_of
 from fauna.cluster.failover.gtid import position_of
+from fauna.stores.location import Location
+from fauna.stores.store import Store
 
 FULL: Final = "full"
 CHANGES: Final = "changes"
 LEDGER: Final = "ledger"
 HISTORY: Final = "history"
-_SHARDED_FORMAT: Final = 2  # a release that knows only one shard refuses it
 
 _CLOSING_US: Final = 600_000_000  # in which a time is normally closed, even after a failover
 
@@ -97,6 +99,7 @@ class GroupBackup:
     """A cluster backup: the cluster's id, and its runs (`taken`), oldest first and starting with a `FULL` one.
 
     keeps_chain  the commits had the chain's times at the latest run
+    version      that of the stored manifest which was read, or None
     """
 
     cluster: str
@@ -105,8 +108,9 @@ class GroupBackup:
     points: tuple[RestorePoint, ...] = ()
     keeps_chain: bool = False
     histories: tuple[History, ...] = ()
+    version: str | None = field(default=None, compare=False)
 
-    def must_be_of(self, cluster: str, directory: Path) -> None:
+    def must_be_of(self, cluster: str, directory: Store) -> None:
         if self.cluster != cluster:
             raise BackupError(
                 f"'{directory}' is a backup of cluster {self.cluster}, not of this cluster "
@@ -128,6 +132,12 @@ class GroupBackup:
         """Return the group's newest copy of a ledger, if the binlogs continue it to the end of the backup."""
         found = [history for history in self.histories if history.group == group]
         return found[-1] if found and self.binlogs_after(found[-1], position_of(self.runs_of(group)[-1].gtid)) else None
+
+    @property
+    def files(self) -> set[str]:
+        return {
+            file.file for files in [each.files for each in self.taken] + [each.files for each in self.histories] for file in files
+        }
 
     @property
     def groups(self) -> tuple[str, ...]:
@@ -198,11 +208,11 @@ def _changes_after(copy: Taken | History, runs: Sequence[Taken]) -> Iterator[Tak
             reached = position_of(taken.gtid)
 
 
-def is_of_cluster(directory: Path) -> bool:
-    """Return whether the directory looks like a cluster backup, without validating it."""
+def is_of_cluster(location: Location) -> bool:
+    """Return whether there seems to be a cluster backup, without validating it. Raise BackupError if there is no manifest."""
     try:
-        return "cluster" in json.loads((directory / NAME).read_bytes())
-    except OSError, ValueError, TypeError:
+        return "cluster" in json.loads(encoded_manifest(store_of(location))[0])
+    except ValueError, TypeError:
         return False
 
 
@@ -213,10 +223,11 @@ def begin(cluster: str, secret: Secret | None) -> tuple[GroupBackup, Key | None]
     return GroupBackup(cluster, encryption, ()), key
 
 
-def read(directory: Path, secret: Secret | None) -> tuple[GroupBackup, Key | None]:
+def read(location: Location, secret: Secret | None) -> tuple[GroupBackup, Key | None]:
     """Read the manifest and derive its key, as `fauna.backup.manifest.read` does."""
-    found, encryption, key = read_sealed(directory, secret, _SHARDED_FORMAT)
-    return parsed(directory, lambda: _backup(found, encryption)), key
+    store = store_of(location)
+    found, encryption, key, version = read_sealed(store, secret)
+    return replace(parsed(store, lambda: _backup(found, encryption)), version=version), key
 
 
 def _backup(found: dict[str, Any], encryption: Encryption | None) -> GroupBackup:
@@ -259,16 +270,17 @@ def _files(found: list[dict[str, Any]]) -> tuple[File, ...]:
     return files
 
 
-def write(directory: Path, backup: GroupBackup, key: Key | None) -> None:
-    write_sealed(directory, {
-        "format": _SHARDED_FORMAT if backup.points else FORMAT,
+def write(location: Location, backup: GroupBackup, key: Key | None) -> None:
+    """Replace the manifest that `backup` has grown from; raise Busy if another writer has replaced it first."""
+    write_sealed(store_of(location), {
+        "format": NEWEST_FORMAT if backup.points else FORMAT,  # a release that knows only one shard refuses it
         "cluster": backup.cluster,
         "encryption": backup.encryption.to_json() if backup.encryption is not None else None,
         "taken": [{"at": shown_utc(taken.at_us), **asdict(taken)} for taken in backup.taken],
         "points": [{"at": shown_utc(point.at_us), **asdict(point)} for point in backup.points],
         "keeps_chain": backup.keeps_chain,
         "histories": [asdict(history) for history in backup.histories],
-    }, key)  # fmt: skip
+    }, key, backup.version)  # fmt: skip
 
 
 def with_run(backup: GroupBackup, taken: Taken) -> GroupBackup:

@@ -20,12 +20,13 @@ from fauna.cluster.local.supervisor import start_supervisor
 from fauna.cluster.topology import group_key
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import StartError
+from fauna.stores.store import Store
 
 _MADE_S_MAX: Final = 120.0
 
 
 def fill(
-    cluster: LocalCluster, source: Path, secret: Secret | None, at_us: int | None, watcher: Watcher, warn: Callable[[str], None]
+    cluster: LocalCluster, source: Store, secret: Secret | None, at_us: int | None, watcher: Watcher, warn: Callable[[str], None]
 ) -> None:
     """Restore into a new cluster with one node per shard, up to `at_us` if it is given. If that fails, remove the cluster."""
     try:

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from pathlib import Path
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from fauna.backup.cluster.manifest import CHANGES, FULL, File, GroupBackup, Taken
@@ -32,12 +31,12 @@ def periods(backup: GroupBackup) -> list[Period]:
     ]
 
 
-def restorable(backup: GroupBackup, directory: Path) -> list[Span]:
-    """Return the times that the files in the directory can restore. A missing file spoils all up to the next full copy."""
+def restorable(backup: GroupBackup, sizes: Mapping[str, int]) -> list[Span]:
+    """Return the times that the files with these sizes can restore. A missing file spoils all up to the next full copy."""
     found: list[Span] = []
     is_unbroken = False
     for each in periods(backup):
-        is_whole = not any(problem_of_file(directory, file.file, file.size) for file in each.files)
+        is_whole = not any(problem_of_file(sizes, file.file, file.size) for file in each.files)
         if is_whole and (is_unbroken or each.kind == FULL):
             found.append(Span(each.since_us if is_unbroken else each.until_us, each.until_us))
         is_unbroken = is_whole and (is_unbroken or each.kind == FULL)

@@ -21,6 +21,7 @@ from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.secrets import Key, Secret
+from fauna.backup.target import store_of
 from fauna.cluster.chain.schema import CATALOG, CHECKPOINTS, CLOCK
 from fauna.cluster.enrollment import Restored
 from fauna.cluster.failover.gtid import furthest, position_of
@@ -33,13 +34,15 @@ from fauna.ddl.mariadb.system_zone import SAME_ZONE
 from fauna.directories.staging import is_occupied, publish, staging_directory
 from fauna.progress import shown_bytes
 from fauna.rowstore.shards.schema import REDO
+from fauna.stores.location import Location
+from fauna.stores.store import Store
 
 log = logging.getLogger("fauna")
 _BINLOGS: Final = "binlogs"
 
 
 def restore(
-    source: Path, directory: Path, secret: Secret | None, at_us: int | None, watcher: Watcher, shard: int | None = None,
+    location: Location, directory: Path, secret: Secret | None, at_us: int | None, watcher: Watcher, shard: int | None = None,
     warn: Callable[[str], None] = log.warning,
 ) -> Taken:  # fmt: skip
     """Restore into `directory`, which must be absent or empty, and return the last run that was used.
@@ -49,6 +52,7 @@ def restore(
     cannot be restored.
     Raise BackupError if that is impossible, or Damaged with the name of an altered file.
     """
+    source = store_of(location)
     backup, key = read(source, secret)
     count, point = shards_at(source, backup, at_us), backup.point_at(at_us)
     if at_us is not None and not at_us % 1_000_000 and _runs_to_moment(backup, at_us, 0):
@@ -117,7 +121,7 @@ def restore(
     return last
 
 
-def shards_at(source: Path, backup: GroupBackup, at_us: int | None) -> int:
+def shards_at(source: Store, backup: GroupBackup, at_us: int | None) -> int:
     """Return the number of shards at a time; raise BackupError if the backup cannot restore that time."""
     if (point := backup.point_at(at_us)) is not None:
         return len(point.groups)
@@ -137,7 +141,7 @@ def _runs_to_moment(backup: GroupBackup, at_us: int | None, shard: int) -> Seque
     return backup.since_copy(at_us, "") if backup.point_at(at_us) is None else ()
 
 
-def _not_covered(source: Path, backup: GroupBackup, at_us: int | None) -> BackupError:
+def _not_covered(source: Store, backup: GroupBackup, at_us: int | None) -> BackupError:
     covered = []
     if runs := backup.runs_of(""):
         covered.append(f"the backup covers {shown_utc(runs[0].at_us)} to {shown_utc(runs[-1].at_us)}")
@@ -158,16 +162,16 @@ def _must_have_room(directory: Path, runs: Sequence[Taken | History]) -> None:
         )
 
 
-def content(source: Path, file: File, key: Key | None, watcher: Watcher) -> Iterator[bytes]:
+def content(source: Store, file: File, key: Key | None, watcher: Watcher) -> Iterator[bytes]:
     """Yield a backup file's content; raise Damaged if it does not match the manifest."""
     done = 0
-    with FileReader(source / file.file, key) as reader:
+    with FileReader(source, file.file, key) as reader:
         for chunk in reader.chunks():
             yield chunk
             done += len(chunk)
             watcher(Step(f"reading {file.file}", done, file.content))
         if (reader.size, reader.sha256) != (file.size, file.sha256):
-            raise Damaged(f"'{source / file.file}' is damaged: its size or SHA-256 does not match the manifest")
+            raise Damaged(f"'{reader.path}' is damaged: its size or SHA-256 does not match the manifest")
 
 
 def _must_be_whole(server: Server) -> None:
@@ -179,7 +183,7 @@ def _must_be_whole(server: Server) -> None:
 
 
 @contextlib.contextmanager
-def _binlogs(server: Server, source: Path, runs: Sequence[Taken], key: Key | None, watcher: Watcher) -> Iterator[list[Path]]:
+def _binlogs(server: Server, source: Store, runs: Sequence[Taken], key: Key | None, watcher: Watcher) -> Iterator[list[Path]]:
     """Unpack the files of `CHANGES` runs where the server's programs can read them."""
     assert all(run.kind == CHANGES for run in runs)
     directory = server.process.place.directory / _BINLOGS

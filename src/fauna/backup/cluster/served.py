@@ -14,21 +14,23 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from fauna.backup import manifest as manifests
 from fauna.backup.cluster.create import Backup
 from fauna.backup.cluster.manifest import GroupBackup, read
 from fauna.backup.cluster.periods import periods, restorable
-from fauna.backup.create import directory_secret, must_be_outside
+from fauna.backup.create import directory_secret
 from fauna.backup.errors import BackupError, Busy
+from fauna.backup.manifest import sizes_in
 from fauna.backup.progress import Step, Watcher, unwatched
 from fauna.backup.runner import Added
 from fauna.backup.secrets import Secret
+from fauna.backup.target import must_be_outside
 from fauna.cluster.failover.gtid import position_of
 from fauna.cluster.mariadb.archiving import ANSWER_S_MAX
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.topology import Group
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
+from fauna.stores.store import Store
 
 _BUSY_S_MAX: Final = 600.0
 _POLL_S: Final = 0.25
@@ -37,24 +39,36 @@ _POLL_S: Final = 0.25
 class ServedCluster:
     """The `runner.Subject` of a query node whose own directory is `data`."""
 
+    interval_s = 60  # a run copies whole binlog files, and pauses the commits of several shards
+
     def __init__(self, coordinator: Coordinator, tls: ssl.SSLContext | None, data: Path) -> None:
         self._coordinator, self._tls, self._data = coordinator, tls, data
         self._idle: dict[str, tuple[str, str]] = {}  # by group: two GTIDs between which nothing was committed
 
     @contextmanager
-    def _opened(self, target: Path, watcher: Watcher) -> Iterator[Backup]:
+    def _opened(self, target: Store, watcher: Watcher) -> Iterator[Backup]:
         if self._tls is None:
             raise BackupError("this query node has no certificates, which the data nodes require for a backup")
         with closing(Peers("backup", self._tls)) as peers:
             yield Backup(self._coordinator, peers, target, watcher)
 
-    def take(self, target: Path, secret: Secret | None, watcher: Watcher, *, full: bool, scheduled: bool) -> Added:
+    def take(self, target: Store, secret: Secret | None, watcher: Watcher, *, full: bool) -> Added:
+        return self._add(target, secret, watcher, full=full, retention_us=None)
+
+    def archive(self, target: Store, secret: Secret | None, watcher: Watcher, retention_s: float) -> Added:
+        return self._add(target, secret, watcher, full=False, retention_us=round(retention_s * 1e6))
+
+    def close(self) -> None:
+        """A cluster's backup has no work in the background."""
+
+    def _add(self, target: Store, secret: Secret | None, watcher: Watcher, *, full: bool, retention_us: int | None) -> Added:
         must_be_outside(target, self._data)
         secret, ends_s = secret or directory_secret(self._data), time.monotonic() + _BUSY_S_MAX
         with self._opened(target, watcher) as writer:
+            unless = None if retention_us is None else partial(self._is_current, writer)
             while True:
                 try:
-                    writer.add(secret, full=full, unless=partial(self._is_current, writer) if scheduled else None)
+                    writer.add(secret, full=full, unless=unless, retention_us=retention_us)
                     return _latest(writer.saved, target)
                 except Busy:
                     if time.monotonic() > ends_s:
@@ -62,10 +76,8 @@ class ServedCluster:
                 watcher(Step("waiting for another backup to this directory", 0, 0))
                 time.sleep(_POLL_S)  # flock cannot wait in a way that `watcher` could interrupt
 
-    def archived(self, target: Path, secret: Secret | None) -> Added | None:
+    def archived(self, target: Store, secret: Secret | None) -> Added | None:
         try:
-            if not manifests.exists(target):
-                return None
             backup, _ = read(target, secret or directory_secret(self._data))
             with self._opened(target, unwatched) as writer:
                 return _latest(backup, target) if self._is_current(writer, backup) else None
@@ -100,7 +112,7 @@ class ServedCluster:
         return True
 
 
-def _latest(backup: GroupBackup, target: Path) -> Added:
+def _latest(backup: GroupBackup, target: Store) -> Added:
     period = periods(backup)[-1]
     size = sum(file.size for file in period.files)
-    return Added(period.number, period.until_us, len(period.files), 0, size, backup.warning, restorable(backup, target))
+    return Added(period.number, period.until_us, len(period.files), 0, size, backup.warning, restorable(backup, sizes_in(target)))

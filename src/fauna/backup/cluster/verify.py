@@ -11,11 +11,12 @@ from fauna.backup.cluster.restore import content, restore, shards_at
 from fauna.backup.errors import BackupError
 from fauna.backup.progress import Watcher
 from fauna.backup.secrets import Secret
+from fauna.stores.store import Store
 
 log = logging.getLogger("fauna")
 
 
-def problems(source: Path, secret: Secret | None, scratch: Path | None, watcher: Watcher) -> list[str]:
+def problems(source: Store, secret: Secret | None, scratch: Path | None, watcher: Watcher) -> list[str]:
     """Return the problems found. If `scratch` is given, also restore the backup there temporarily."""
     backup, key = read(source, secret)
     found = []

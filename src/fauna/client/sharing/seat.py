@@ -179,7 +179,7 @@ class Seat:
         from fauna.backup.secrets import Secret
 
         try:
-            self._owner.instance.backups.start(Path(target), secret and Secret(*secret), full=full)
+            self._owner.instance.backups.start(target, secret and Secret(*secret), full=full)
         except BackupError as problem:
             raise error("UNKNOWN_ERROR", str(problem)) from None
 

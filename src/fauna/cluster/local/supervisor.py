@@ -34,6 +34,7 @@ _KEY_FILE: Final = "FAUNADB_MASTER_KEY_FILE"
 _FOR_QUERY_NODES: Final = (_PASSWORD, _KEY_FILE, "FAUNADB_MASTER_KEY", "FAUNADB_MASTER_KEY_COMMAND")
 _PATHS: Final = {
     _KEY_FILE, "FAUNADB_INIT_SQL", "FAUNADB_ARCHIVE_TARGET", "FAUNADB_BACKUP_KEY_FILE", "FAUNADB_BACKUP_PASSPHRASE_FILE",
+    "AWS_SHARED_CREDENTIALS_FILE",
 }  # fmt: skip
 # A program that dies within this time of starting has a problem that will not go away at once.
 _STEADY_S: Final = 5.0
@@ -123,7 +124,8 @@ def start_supervisor(directory: Path, password: str) -> None:
         return
     environment = {name: value for name, value in os.environ.items() if name != f"{_PASSWORD}_FILE"}
     for name in _PATHS & environment.keys():  # a program runs in its own directory
-        environment[name] = environment[name] and os.path.abspath(environment[name])
+        if environment[name] and "://" not in environment[name]:
+            environment[name] = os.path.abspath(environment[name])
     with open(directory / LOG_NAME, "ab") as output:
         subprocess.Popen(
             [sys.executable, "-P", "-m", _MODULE, str(directory.absolute())], stdin=subprocess.DEVNULL,

@@ -4,20 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import fields
-from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from fauna.access.privileges import RequiredPrivilege
 from fauna.backup import manifest
 from fauna.backup.create import directory_secret, must_be_of
 from fauna.backup.errors import BackupError
 from fauna.backup.restorable import Span, covers, restorable
 from fauna.backup.risks import backup_warnings
-from fauna.backup.runner import Progress, must_be_on_server
+from fauna.backup.runner import Progress, server_store
 from fauna.backup.secrets import Secret, secret_of
 from fauna.clock import shown
 from fauna.errors import error
 from fauna.result import Result
+from fauna.session.privileges.check import must_hold
 from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn, SqlType, datetime_type, varchar
+from fauna.stores.store import Store
 
 if TYPE_CHECKING:
     from fauna.backup.cluster.manifest import File
@@ -42,11 +44,11 @@ def start(session: State, target: str, full: int | None, passphrase_file: str | 
     settings = session.instance.settings
     try:
         secret = secret_of(passphrase_file or "", key_file or "", settings.backup_passphrase, settings.backup_key_file)
-        session.instance.backups.start(Path(target), secret, full=bool(full))
+        session.instance.backups.start(store := _store(session, target), secret, full=bool(full))
     except BackupError as problem:
         raise error("UNKNOWN_ERROR", str(problem)) from None
     result = status(session)
-    for warning in backup_warnings(Path(target), settings.data if session.instance.node is None else None):
+    for warning in backup_warnings(store, settings.data if session.instance.node is None else None):
         session.diagnostics.context.warn("UNKNOWN_ERROR", warning)
     result.warnings = session.diagnostics.context.warnings_count
     return result
@@ -63,18 +65,19 @@ def archive_status(session: State) -> Result:
 
 
 class _Listing(NamedTuple):
-    """A backup's runs and its restorable periods."""
+    """A backup's runs, its restorable periods, and the sizes of the files that are there."""
 
     runs: Sequence[_Run]
     restorable: Sequence[Span]
+    sizes: dict[str, int]
 
 
 def runs(session: State, target: str) -> Result:
     """List the runs of the backup in directory `target`, each with the span of time that it adds.  Files are not read."""
-    found = _listing(session, Path(target))
+    found = _listing(session, target)
     rows = []
     for number, kind, since_us, until_us, files in found.runs:
-        problems = [manifest.problem_of_file(Path(target), each.file, each.size) for each in files]
+        problems = [manifest.problem_of_file(found.sizes, each.file, each.size) for each in files]
         if not covers(found.restorable, since_us + 1 if since_us < until_us else since_us, until_us):
             problems.append("a part of this period cannot be restored; see CALL fauna.backup_periods")
         size = sum([each.size for each in files])
@@ -84,14 +87,22 @@ def runs(session: State, target: str) -> Result:
 
 def periods(session: State, target: str) -> Result:
     """List the periods that the backup in directory `target` can restore, oldest first.  Files are not read."""
-    rows = [(shown(each.since_us), shown(each.until_us)) for each in _listing(session, Path(target)).restorable]
+    rows = [(shown(each.since_us), shown(each.until_us)) for each in _listing(session, target).restorable]
     return Result(_RUN_COLUMNS[2:4], iter(rows), status=session.status, ready=True)
 
 
-def _listing(session: State, directory: Path) -> _Listing:
+def _store(session: State, target: str) -> Store:
+    """Return the store that a client names. Choosing a bucket needs SUPER, because it sends data and credentials to any host."""
+    store = server_store(target)
+    if store.directory is None and target != session.instance.settings.archive_target:
+        must_hold(session, (RequiredPrivilege("SUPER"),))
+    return store
+
+
+def _listing(session: State, target: str) -> _Listing:
     instance = session.instance
     try:
-        must_be_on_server(directory)
+        directory = _store(session, target)
         secret = secret_of("", "", instance.settings.backup_passphrase, instance.settings.backup_key_file)
         secret = secret or directory_secret(instance.storage.directory.path)
         if instance.node is None:
@@ -101,21 +112,23 @@ def _listing(session: State, directory: Path) -> _Listing:
         raise error("UNKNOWN_ERROR", str(problem)) from None
 
 
-def _listing_of_server(directory: Path, secret: Secret | None, database: str) -> _Listing:
+def _listing_of_server(directory: Store, secret: Secret | None, database: str) -> _Listing:
     found, _ = manifest.read(directory, secret)
     must_be_of(database, found, directory)
     starts = [found.oldest_us, *[each.at_us for each in found.taken]]
     listed = [(run.number, run.kind, start, run.at_us, run.elements) for start, run in zip(starts, found.taken, strict=False)]
-    return _Listing(listed, restorable(found, manifest.presence(directory)))
+    sizes = manifest.sizes_in(directory)
+    return _Listing(listed, restorable(found, lambda each: sizes.get(each.file) == each.size), sizes)
 
 
-def _listing_of_cluster(directory: Path, secret: Secret | None, cluster: str) -> _Listing:
+def _listing_of_cluster(directory: Store, secret: Secret | None, cluster: str) -> _Listing:
     from fauna.backup.cluster import periods  # a standalone server does not load the cluster's modules
     from fauna.backup.cluster.manifest import read
 
     found, _ = read(directory, secret)
     found.must_be_of(cluster, directory)
-    return _Listing(periods.periods(found), periods.restorable(found, directory))
+    sizes = manifest.sizes_in(directory)
+    return _Listing(periods.periods(found), periods.restorable(found, sizes), sizes)
 
 
 def _row(session: State, progress: Progress) -> Result:

@@ -9,7 +9,6 @@ import contextlib
 import itertools
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from fauna.access.privileges import RequiredPrivilege
@@ -78,7 +77,7 @@ def shred(session: State, args: Args) -> Result:
     for folder in (str(instance.storage.directory.path.absolute()), *instance.secrets.keys.folders()):
         problem = ""
         try:
-            write_list(instance.secrets.keys, instance.storage.database, Path(folder))
+            write_list(instance.secrets.keys, instance.storage.database, folder)
         except OSError as failed:
             problem = (
                 f"{failed.strerror}: copy the list of destroyed keys to the backup directory by hand, or take a new "

@@ -47,7 +47,7 @@ from fauna.session.sequences import Sequences
 from fauna.session.server_ddl import configured_ddl, run_locally
 from fauna.session.status.current_names import CurrentNames
 from fauna.session.variables import GlobalVariables
-from fauna.settings import Settings
+from fauna.settings import DAY_S, Settings
 from fauna.settings import variables as settings_variables
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.full_disk import report_full_disk
@@ -163,8 +163,8 @@ class Instance:
 
     @component
     def backups(self) -> Backups:
-        from fauna.backup.create import OpenDatabase
         from fauna.backup.runner import Backups
+        from fauna.backup.shard_files import OpenDatabase
 
         storage = self.storage
         return Backups(OpenDatabase(
@@ -269,7 +269,9 @@ class Instance:
             if self.settings.checkpoint_target and self.settings.checkpoint_interval:
                 self.witness = started_witness(self.settings, self.checkpoints)
             if self.settings.archive_target:
-                start_archiving(self.settings, self.backups)
+                start_archiving(self.settings, backups := self.backups)
+                if self.chain is not None:
+                    self.chain.retention.archived_us = lambda: backups.archived_us
         except BaseException:
             self.close()
             raise
@@ -374,11 +376,16 @@ def start_archiving(settings: Settings, backups: Backups) -> None:
     from fauna.backup.errors import BackupError
     from fauna.backup.risks import backup_warnings
     from fauna.backup.secrets import secret_of
+    from fauna.backup.target import store_of
 
     try:
         secret = secret_of("", "", settings.backup_passphrase, settings.backup_key_file)
-        backups.archive(Path(settings.archive_target).absolute(), settings.archive_interval, secret)
+        target = store_of(store_of(settings.archive_target).address)
+        target.must_be_configured()
     except BackupError as problem:
         raise StartError(f"archive_target: {problem}") from None
-    for warning in backup_warnings(Path(settings.archive_target), settings.data):
+    except OSError as failed:
+        raise StartError(f"archive_target: {failed.strerror}") from None
+    backups.archive(target, settings.archive_interval, settings.archive_retention * DAY_S, secret)
+    for warning in backup_warnings(target, settings.data):
         logging.getLogger("fauna").warning("archive_target: %s", warning)
