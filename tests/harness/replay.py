@@ -17,6 +17,11 @@ from fauna.shard.sqlite.shard import Callbacks, SqliteShard
 
 # What a shard's file holds of its own and of its neighbours: no row of anybody's, and not in the chain.
 OWN = ("fauna_meta", "fauna_prepared", "definition_count", "definition_script")
+# The same blocks may be stored in different ways.
+OF_BLOCKS = (
+    "fauna_blocks", "fauna_block_parts", "fauna_labels", "fauna_parts", "fauna_packs", "fauna_values", "fauna_value_hints",
+    "fauna_pack_sizes",
+)  # fmt: skip
 
 
 def differences(source: Path, copy: Path) -> tuple[list[str], int]:
@@ -46,6 +51,11 @@ def differences(source: Path, copy: Path) -> tuple[list[str], int]:
     return found, blocks
 
 
+def all_headers(connection: apsw.Connection) -> list[bytes]:
+    reader = BlockReader(connection)
+    return list(reader.headers(1, head.height)) if (head := reader.head()) is not None else []
+
+
 def _compared(original: apsw.Connection, remade: apsw.Connection) -> Iterator[str]:
     definitions = "SELECT name, type, tbl_name, sql FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*' ORDER BY name"
     here, there = [{row[0]: row for row in each.execute(definitions)} for each in (original, remade)]
@@ -53,12 +63,14 @@ def _compared(original: apsw.Connection, remade: apsw.Connection) -> Iterator[st
         if here.get(name) != there.get(name):
             yield f"definition of {name}: {here.get(name)} and {there.get(name)}"
     for name, kind, *_ in here.values():
-        if kind != "table" or name in OWN or name not in there or name == "fauna_block_parts":
+        if kind != "table" or name in OWN or name in OF_BLOCKS or name not in there:
             continue
-        columns = "height, header" if name == "fauna_blocks" else "*"
-        rows, others = [sorted(map(repr, each.execute(f'SELECT {columns} FROM "{name}"'))) for each in (original, remade)]
+        rows, others = [sorted(map(repr, each.execute(f'SELECT * FROM "{name}"'))) for each in (original, remade)]
         if rows != others:
             yield f"rows of {name}: {sorted(set(rows) ^ set(others))[:4]}"
+    headers, copied = all_headers(original), all_headers(remade)
+    if headers != copied:
+        yield f"headers: {sorted(set(headers) ^ set(copied))[:4]}"
     for (problem,) in remade.execute("PRAGMA integrity_check"):
         if problem != "ok":
             yield f"integrity: {problem}"

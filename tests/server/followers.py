@@ -15,6 +15,7 @@ import pymysql
 from fauna.catalog.schema import TEMPORARY_IDS
 from fauna.execute.engine import configure
 from tests.harness import Server
+from tests.harness.replay import all_headers
 from tests.server.worker import Worker
 
 CATCH_UP_S = 60.0
@@ -57,7 +58,7 @@ def contents(path: Path) -> dict[str, Any]:
         for (name,) in connection.execute("SELECT name FROM sqlite_schema WHERE type = 'table'").fetchall():
             if not str(name).startswith(("fauna_", "sqlite_")) and name not in _UNSEALED and not _is_temporary(str(name)):
                 found[str(name)] = connection.execute(f'SELECT * FROM "{name}" NOT INDEXED').fetchall()
-        found["chain"] = connection.execute("SELECT header FROM fauna_blocks ORDER BY height").fetchall()
+        found["chain"] = all_headers(connection)
         found["transactions"] = connection.execute("SELECT gtrid, height FROM fauna_transactions ORDER BY 1, 2").fetchall()
         return found
     finally:

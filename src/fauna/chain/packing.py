@@ -25,6 +25,17 @@ PART_BYTES: Final = 1 << 20
 _START_BYTES: Final = 7 * PART_BYTES
 
 
+def joined(pieces: list[bytes]) -> bytes:
+    """Return a payload with the raw codec byte, and empty the list.
+
+    The pieces and the codec byte are joined once, because `join` releases the GIL while it copies megabytes and `+` does not.
+    """
+    pieces.insert(0, RAW)
+    raw = b"".join(pieces)
+    pieces.clear()
+    return raw
+
+
 class Packer:
     __slots__ = ("_compressor",)
 
@@ -32,15 +43,8 @@ class Packer:
         self._compressor = zstd.ZstdCompressor(level=1)
 
     def pack(self, pieces: list[bytes]) -> bytes:
-        """Encode a payload from `pieces`, and empty the list.
-
-        The pieces and the codec byte are joined once, because `join` releases the GIL while it copies megabytes and `+` does
-        not.
-        """
-        pieces.insert(0, RAW)
-        raw = b"".join(pieces)
-        pieces.clear()
-        return self.packed(raw)
+        """Encode a payload from `pieces`, and empty the list."""
+        return self.packed(joined(pieces))
 
     def packed(self, raw: bytes) -> bytes:
         """Compress a payload that has the raw codec byte, if that is worthwhile and `unpacked` would accept the result.

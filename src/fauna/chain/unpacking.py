@@ -24,9 +24,9 @@ class TooLarge(DecompressionError):
         self.start = start
 
 
-def unpack_zstd(data: bytes, bytes_max: int) -> bytes:
-    """Return a Zstandard frame's content; raise TooLarge if it exceeds `bytes_max`."""
-    unpacker = zstd.ZstdDecompressor()
+def unpack_zstd(data: bytes, bytes_max: int, prefix: bytes = b"") -> bytes:
+    """Return a Zstandard frame's content; raise TooLarge if it exceeds `bytes_max`. `prefix` is its dictionary, if it has one."""
+    unpacker = zstd.ZstdDecompressor(zstd.ZstdDict(prefix, is_raw=True).as_prefix if prefix else None)
     found = _bounded(unpacker.decompress, data, bytes_max)
     if not unpacker.eof:
         raise DecompressionError("the compressed data is truncated")

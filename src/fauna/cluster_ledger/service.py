@@ -16,7 +16,7 @@ from typing import Any, Final
 from fauna.catalog.literals import sqlite_name
 from fauna.catalog.sqlite.row_versions import ROW_END, ROW_START, SCHEMA
 from fauna.chain.encoding import block_hash, split_payload
-from fauna.chain.packing import IN_PARTS, unpacked
+from fauna.chain.packing import IN_PARTS
 from fauna.cluster.chain.requests import SOCKET, WORKING, decoded, encoded
 from fauna.cluster_ledger import commit_tags
 from fauna.cluster_ledger.acquiring import must_have_room
@@ -147,8 +147,8 @@ class _Connection:
         return found
 
     def call_part(self, height: int, part: int) -> list[bytes]:
-        found = self._store.query("SELECT payload FROM fauna_block_parts WHERE height = ?1 AND part = ?2", height, part)
-        return list(split_payload(unpacked(found[0][0]))) if found else []
+        with self._store.shard.chain.reading() as blocks:
+            return list(split_payload(blocks.part(height, part))) if part < len(blocks.part_labels(height)) else []
 
     def call_stored(self, first: int, first_part: int, last: int) -> list[tuple[int, int, int, bytes, bytes]]:
         """Return the first few stored parts of these blocks, from a part of the first one."""

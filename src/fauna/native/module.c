@@ -69,6 +69,7 @@ static int (*const parts[])(PyObject *) = {
     add_read_transactions,
     add_scalars,
     add_sorts,
+    add_skeletons,
     add_stores,
     add_syncs,
     add_tls_records,

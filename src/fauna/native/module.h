@@ -40,6 +40,7 @@ int add_log_writes(PyObject *module);
 int add_private_views(PyObject *module);
 int add_progress(PyObject *module);
 int add_queries(PyObject *module);
+int add_skeletons(PyObject *module);
 int add_stores(PyObject *module);
 int add_syncs(PyObject *module);
 int add_trees(PyObject *module);

@@ -15,7 +15,7 @@ from fauna.coordinator.local import FILE_NAME as COORDINATOR_FILE
 from fauna.errors import FaunaError
 from fauna.shard.atomic_ddl import NO_SCRIPT
 from fauna.shard.data_directory import FOLLOWER_FILE
-from fauna.shard.sqlite.chain.blocks import HEADERS_OF, BlockReader
+from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.verification.commit_log import logged_transactions
 from fauna.verification.coordinator_file import CoordinatorFile
 from fauna.verification.fold import BUCKETS
@@ -51,7 +51,7 @@ def _check_counterparts(scope: Scope, shard: ShardResults, other: int, differ: s
     here = scope.fresh(shard.number)
     there = scope.fresh(other)
     with closing(here), closing(there):
-        reader = BlockReader(here)
+        reader, other_reader = BlockReader(here), BlockReader(there)
         for height in range(1, shard.height + 1):
             try:
                 header = decode_header(reader.header(height) or b"")
@@ -61,7 +61,7 @@ def _check_counterparts(scope: Scope, shard: ShardResults, other: int, differ: s
             if other not in header.shards or value % BUCKETS not in differ:
                 continue
             try:
-                found = [decode_header(row[0]) for row in there.execute(HEADERS_OF, (header.gtrid,))]
+                found = [decode_header(each) for each in other_reader.headers_of(header.gtrid)]
                 if any((each.time_us, each.shards) == (header.time_us, header.shards) for each in found):
                     continue
                 if there.execute("SELECT 1 FROM fauna_prepared WHERE gtrid = ?1", (header.gtrid,)).fetchall():

@@ -42,7 +42,7 @@ def check_engine(scope: Scope, shard: ShardResults) -> None:
     if not any(state.named == engine.named for state in states or shard.chain.states.values()):
         _named(scope, shard)
     if not any(state.parts == engine.parts for state in states or shard.chain.states.values()):
-        scope.find(number, "some block parts are missing or belong to no block", table="fauna_block_parts")
+        scope.find(number, "some block parts are missing or belong to no block", table="fauna_parts")
     records = dict(engine.prepared)
     for gtrid, record in records.items():
         try:
@@ -56,18 +56,17 @@ def check_engine(scope: Scope, shard: ShardResults) -> None:
 def _named(scope: Scope, shard: ShardResults) -> None:
     """Report the entries of `fauna_transactions` that do not match their blocks."""
     connection, _ = scope.own.connections(shard.number)
-    reported = 0
+    reader, reported = BlockReader(connection), 0
     try:
-        for gtrid, height in connection.execute("SELECT gtrid, height FROM fauna_transactions"):
-            found = BlockReader(connection).header(int(height)) if isinstance(height, int) else None
+        for gtrid, height in connection.execute("SELECT gtrid, height FROM fauna_transactions ORDER BY height"):
+            found = reader.header(int(height)) if isinstance(height, int) else None
             if found is None or decode_header(found).gtrid != gtrid:
                 what = f"the transaction {gtrid!r} does not match block {height}"
                 scope.find(shard.number, what, block=int(height), table="fauna_transactions")
                 reported += 1
-        missing = "SELECT header FROM fauna_blocks WHERE height NOT IN (SELECT height FROM fauna_transactions)"
-        for (encoded,) in connection.execute(missing):
-            header = decode_header(encoded)
-            if header.gtrid:
+        listed = "SELECT 1 FROM fauna_transactions WHERE gtrid = ?1 AND height = ?2"
+        for header in map(decode_header, reader.headers(1, scope.own.heights[shard.number])):
+            if header.gtrid and not reader.query(listed, header.gtrid, header.height):
                 what = f"the transaction {header.gtrid!r} is missing from the list of named transactions"
                 scope.find(shard.number, what, block=header.height, transaction=header.transaction, table="fauna_transactions")
                 reported += 1
@@ -88,7 +87,7 @@ def check_objects(scope: Scope, shard: ShardResults) -> None:
         scope.find(shard.number, f"the file's definitions cannot be read: {found}")
         return
     statements = [statement for at, _, statement in shard.chain.schema if at <= height]
-    connection, failed = schema_objects.replayed(statements, scope.setup.configure)
+    connection, failed = schema_objects.replayed(statements, scope.setup.configure, scope.own.format_of(shard.number))
     with closing(connection):
         if failed:
             scope.find(shard.number, f"a DDL statement in the chain cannot be replayed: {failed}")

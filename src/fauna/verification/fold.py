@@ -93,8 +93,8 @@ class Fold:
         if len(self.problems) < PROBLEMS_MAX:
             self.problems.append((height, transaction, what))
 
-    def block(self, height: int, encoded: bytes, hash_: bytes, pieces: Callable[[], Iterable[bytes]], apart: bool) -> None:
-        """Add the next block: its header, its stored hash, and a function that yields its decompressed payload.
+    def block(self, height: int, encoded: bytes, hash_: bytes | None, pieces: Callable[[], Iterable[bytes]], apart: bool) -> None:
+        """Add the next block: its header, its stored hash (None in a pack), and a function that yields its changes.
 
         `apart` means that the pieces are stored separately.
         """
@@ -112,7 +112,7 @@ class Fold:
             self._problem(height, "", f"the block's header cannot be read: {problem}")
             self._before, self._schema = found, -1
             return
-        if hash_ != found:
+        if hash_ is not None and hash_ != found:
             self._problem(height, header.transaction, "the block's header does not match the hash that it was sealed with")
         self._check_header(header, height)
         self._before, self._time_us = found, header.time_us

@@ -12,7 +12,7 @@ from fauna.catalog.schema import TEMPORARY_IDS
 from fauna.encryption import keyring
 from fauna.errors import FaunaError
 from fauna.shard.sqlite.connection import Configure
-from fauna.shard.sqlite.file_format import ENGINE_TABLES
+from fauna.shard.sqlite.file_format import engine_tables
 from fauna.shard.sqlite.history.versions import Versions
 from fauna.verification.files import register
 
@@ -40,11 +40,11 @@ def kept(objects: Iterable[Object]) -> set[Object]:
     }  # fmt: skip
 
 
-def replayed(statements: Iterable[str], configure: Configure) -> tuple[apsw.Connection, str]:
-    """Replay the statements on the engine's empty tables. Return the connection, and the statement that failed or ""."""
+def replayed(statements: Iterable[str], configure: Configure, version: object) -> tuple[apsw.Connection, str]:
+    """Replay the statements on the empty tables of a file format. Return the connection, and the statement that failed or ""."""
     connection = apsw.Connection(":memory:")
     register(connection, configure)
-    for statement in (*ENGINE_TABLES, *statements):
+    for statement in (*engine_tables(version), *statements):
         try:
             connection.execute(statement)
         except (apsw.Error, FaunaError) as problem:  # FaunaError: an unknown collation or function

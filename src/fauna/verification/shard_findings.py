@@ -65,6 +65,9 @@ def take(scope: Scope, shard: ShardResults, task: Task, answer: Any) -> None:
     elif name == "check_subtrees":
         for line in answer:
             scope.of("history").find(number, f"row versions: {line}")
+    elif name == "check_packs":
+        for line in answer:
+            scope.find(number, f"packed blocks: {line}", table="fauna_packs")
     elif name == "read_engine":
         if isinstance(answer, str):
             scope.find(number, f"the engine's own tables cannot be read: {answer}")

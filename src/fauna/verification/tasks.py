@@ -22,6 +22,8 @@ def tasks(scope: Scope, shard: ShardResults, processes: int) -> Iterator[Task]:
     """Yield the tasks for `processes` workers."""
     number = shard.number
     yield "read_engine", (number,)
+    if scope.only is None:
+        yield "check_packs", (number,)
     present = sorted({name for opened in shard.seen for name in opened.tables if scope.covers(name)})
     for name in [""] if scope.only is None else present:
         yield "check_structure", (number, False, name)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
@@ -33,9 +33,9 @@ from fauna.verification.defaults import defaults_of
 from fauna.verification.files import open_to_read
 from fauna.verification.findings import Stop, never
 from fauna.verification.fold import Fold
+from fauna.verification.packs import CheckingReader, count_packed, pack_problems
 from fauna.verification.sums import Hashes, P, TableSums, add_kept_versions, add_rows, add_versions
 
-_BLOCKS: Final = "SELECT height, header, payload, hash FROM fauna_blocks WHERE height BETWEEN ?1 AND ?2 ORDER BY height"
 _SUBTREE: Final = "SELECT hash FROM fauna_subtrees WHERE level = ?1 AND place = ?2"
 _MESSAGES_MAX: Final = 50
 _TREE: Final = re.compile(r"^Tree (\d+)")  # SQLite names a table or index by its root page
@@ -189,15 +189,15 @@ class Worker:
             return self._fold_on(connection, number, 1, height).tables, recorded, height
 
     def _fold_on(self, connection: apsw.Connection, number: int, first: int, last: int, only: Sequence[str] = ()) -> Folded:
-        reader = BlockReader(connection)
+        reader = CheckingReader(connection)
         before, time_us, schema = self._before(number, first, reader)
         fold = Fold(self._hashes, number, first - 1, before, time_us, schema, only)
         while fold.height < last:
             try:
-                self._fold(fold, connection, reader, fold.height + 1, last)
+                self._fold(fold, reader, fold.height + 1, last)
                 break
             except (apsw.Error, FaunaError, UnicodeDecodeError) as problem:
-                self._skip(fold, connection, reader, str(problem), last)
+                self._skip(fold, reader, str(problem), last)
         return Folded(
             last,
             {name.decode("utf-8", "replace"): sums.plain() for name, sums in fold.changes.tables.items()},
@@ -219,15 +219,15 @@ class Worker:
             pass  # reported by the task that reads that block
         return b"", 0, 0 if first == 1 else -1
 
-    def _fold(self, fold: Fold, connection: apsw.Connection, reader: BlockReader, first: int, last: int) -> None:
+    def _fold(self, fold: Fold, reader: BlockReader, first: int, last: int) -> None:
         block, payloads = fold.block, reader.payloads
-        for height, header, payload, found in connection.cursor().execute(_BLOCKS, (first, last)):
-            if not (isinstance(header, bytes) and isinstance(payload, bytes) and isinstance(found, bytes)):
+        for height, header, payload, found in reader.block_rows(first, last):
+            if not (isinstance(header, bytes) and isinstance(payload, bytes) and isinstance(found, bytes | None)):
                 fold.unreadable(int(height), "the stored data is not a block")
                 continue
             block(height, header, found, partial(payloads, height, payload), payload == IN_PARTS)
 
-    def _skip(self, fold: Fold, connection: apsw.Connection, reader: BlockReader, problem: str, last: int) -> None:
+    def _skip(self, fold: Fold, reader: BlockReader, problem: str, last: int) -> None:
         """Skip the block that could not be read: the next one, or the one just begun."""
         if fold.inside:
             fold.unreadable(fold.height, problem)
@@ -235,7 +235,7 @@ class Worker:
         height = fold.height + 1
         while height <= last:
             try:
-                self._fold(fold, connection, reader, height, height)
+                self._fold(fold, reader, height, height)
             except (apsw.Error, FaunaError, UnicodeDecodeError) as failed:
                 fold.unreadable(height, str(failed))
             height += 1
@@ -328,12 +328,13 @@ class Worker:
             defined = _has(connection, "definition_count")
             counts = connection.execute("SELECT id, count FROM definition_count").fetchall() if defined else None
             scripts = connection.execute("SELECT id, script FROM definition_script").fetchall() if defined else None
+            packed, parts = count_packed(connection)
             return Engine(
                 {str(key): value for key, value in connection.execute("SELECT key, value FROM fauna_meta")},
                 int(_one(connection, "SELECT coalesce(min(height), 1) FROM fauna_blocks")),
-                int(_one(connection, "SELECT count(*) FROM fauna_blocks")),
+                int(_one(connection, "SELECT count(*) FROM fauna_blocks")) + packed,
                 named % P,
-                int(_one(connection, "SELECT count(*) FROM fauna_block_parts")),
+                int(_one(connection, "SELECT count(*) FROM fauna_block_parts")) + parts,
                 [(str(gtrid), str(record)) for gtrid, record in connection.execute("SELECT gtrid, record FROM fauna_prepared")],
                 counts,
                 scripts,
@@ -341,6 +342,16 @@ class Worker:
             )
         except (apsw.Error, FaunaError, ValueError, TypeError) as problem:
             return str(problem)
+
+    def check_packs(self, number: int) -> list[str]:
+        """Return the problems in the bookkeeping of packs."""
+        return _lines(pack_problems(self._rows[number]))
+
+    def format_of(self, number: int) -> object:
+        """Return the format that a shard's file claims, or None if that cannot be read."""
+        with suppress(apsw.Error, FaunaError, ValueError):
+            return self._rows[number].execute("SELECT value FROM fauna_meta WHERE key = 'format'").get
+        return None
 
     def read_objects(self, number: int) -> list[schema_objects.Object] | str:
         try:

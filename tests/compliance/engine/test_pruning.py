@@ -13,7 +13,7 @@ from fauna.chain.encoding import PRUNED, decode_change, genesis
 from fauna.chain.merkle import leaf_hash, root_of
 from fauna.shard.reading_blocks import DoesNotFit
 from fauna.shard.shard import Isolation, TransactionOptions
-from fauna.shard.sqlite.chain import pruning
+from fauna.shard.sqlite.chain import pruning_batch
 from fauna.shard.sqlite.history.versions import Versions
 from tests.compliance.engine.sealed import Database, Rows, make_three_tables, write_at_random
 from tests.extent import extent
@@ -101,13 +101,12 @@ def test_versions_are_deleted_in_small_transactions(database: Database, monkeypa
     assert database.shard.past.versions.rows("SELECT count(*) FROM h1_2") == [(2,)]
 
 
-def test_parts_of_a_large_block_are_pruned_one_by_one(database: Database, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_parts_of_a_large_block_are_pruned_one_by_one(database: Database) -> None:
     rows = ", ".join(f"({n}, '{random.Random(n).randbytes(40).hex() * 4000}')" for n in range(12))
     database.run(f"INSERT INTO t1 VALUES {rows}", "INSERT INTO t2 VALUES (1, 'x')")
-    parts = "SELECT part, length(payload) FROM fauna_block_parts ORDER BY part"
+    parts = "SELECT place, length(payload) FROM fauna_parts"
     connection = apsw.Connection(str(database.shard.path))
     assert len(connection.execute(parts).fetchall()) > 2
-    monkeypatch.setattr(pruning, "_BYTES_AT_ONCE", 1)
     batches: list[None] = []
     assert database.shard.pruning.prune({"t1": LATER}, rest=lambda: batches.append(None)) == {"t1": 12}
     assert len(batches) >= 3
@@ -119,7 +118,7 @@ def test_parts_of_a_large_block_are_pruned_one_by_one(database: Database, monkey
 def test_it_stops_where_it_is_told_to_and_goes_on_from_there(database: Database, monkeypatch: pytest.MonkeyPatch) -> None:
     for n in range(10):
         database.run(f"INSERT INTO t1 VALUES ({n}, 'a')")
-    monkeypatch.setattr(pruning, "_REWRITTEN_AT_ONCE", 2)
+    monkeypatch.setattr(pruning_batch, "_REWRITTEN_AT_ONCE", 2)
     stopped = threading.Event()
     assert database.shard.pruning.prune({"t1": LATER}, stop=stopped.is_set, rest=stopped.set) == {"t1": 2}
     assert check_chain(database) == 2

@@ -12,16 +12,20 @@ from fauna.catalog.schema import SHADOW_IDS
 from fauna.catalog.sqlite import store
 from fauna.errors import StartError
 from fauna.shard.sqlite import prepared_records
-from fauna.shard.sqlite.chain import block_sealer
+from fauna.shard.sqlite.chain import tables
 from fauna.sqltypes import INT64_MAX
 
-FORMAT_VERSION: Final = 3
+FORMAT_VERSION: Final = 4
 """The current format. Since format 2 commits are sealed; a file of format 1 has rows that are in no block. Since format 3 the
-latest commits may be only in the commit log. A file of format 2 needs no conversion; opening gives it the new number."""
-READABLE_VERSIONS: Final = (2, FORMAT_VERSION)
+latest commits may be only in the commit log. Since format 4 old blocks are packed. A file of format 2 or 3 needs no
+conversion; opening gives it the new tables and the new number."""
+READABLE_VERSIONS: Final = (2, 3, FORMAT_VERSION)
 CREATE_META: Final = "CREATE TABLE IF NOT EXISTS fauna_meta (key TEXT PRIMARY KEY, value ANY) STRICT, WITHOUT ROWID"
-ENGINE_TABLES: Final = (CREATE_META, prepared_records.CREATE, *block_sealer.CREATE)
-"""The engine's own tables."""
+
+
+def engine_tables(version: object = FORMAT_VERSION) -> tuple[str, ...]:
+    """Return the statements that create the engine's own tables of a format."""
+    return CREATE_META, prepared_records.CREATE, *tables.CREATE_SINCE_2, *(() if version in (2, 3) else tables.CREATE_SINCE_4)
 
 
 def check_format(connection: apsw.Connection, path: Path) -> None:
@@ -29,7 +33,7 @@ def check_format(connection: apsw.Connection, path: Path) -> None:
     connection.execute("BEGIN IMMEDIATE")
     try:
         _check_version(connection, path)
-        for statement in ENGINE_TABLES:
+        for statement in engine_tables():
             connection.execute(statement)
         connection.execute(
             "INSERT INTO fauna_meta VALUES ('format', ?1) ON CONFLICT DO UPDATE SET value = ?1 WHERE value < ?1",

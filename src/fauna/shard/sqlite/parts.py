@@ -41,6 +41,7 @@ class ShardParts(Protocol):
     lasting_reads: Any
     past: Any
     reads: Any
+    rewriting: Any
     tables: dict[str, Any]
     views: Any
     draining: Any

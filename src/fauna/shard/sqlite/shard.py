@@ -25,6 +25,7 @@ from fauna.shard.searches import Params
 from fauna.shard.shard import Planned, TransactionOptions, locked
 from fauna.shard.sqlite.chain.block_sealer import Sealer
 from fauna.shard.sqlite.chain.pruning import Pruning
+from fauna.shard.sqlite.chain.rewriting import Rewriting
 from fauna.shard.sqlite.connection import Configure, Handle, open_connection, open_for_thread
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.file_format import check_format, drop_left_shadows
@@ -61,9 +62,6 @@ if TYPE_CHECKING:
 _READ_META: Final = "SELECT value FROM fauna_meta WHERE key = ?1"
 _NOTE: Final = "INSERT INTO fauna_meta VALUES (?1, ?2) ON CONFLICT DO NOTHING"
 _READ_COUNTER: Final = "SELECT next FROM auto_increment WHERE table_id = ?1"
-_SEALED_AT: Final = (
-    "SELECT header FROM fauna_transactions JOIN fauna_blocks USING (height) WHERE gtrid = ?1 ORDER BY height DESC LIMIT 1"
-)
 _WATCHED_ROWS_MAX: Final = 500_000
 
 
@@ -144,6 +142,7 @@ class SqliteShard:
         self.draining = self._checkpointer.draining
         self._committed: Handle | None = None
         sealer = Sealer(writer, number, engine.clock, self.settings, self._read_committed) if self.settings.chain else None
+        self.rewriting = Rewriting(self)
         self.file = ShardFile(self, writer, self._checkpointer, sealer)
         self.past = ShardHistory(self, self._open_versions, is_there=versions_file(self.path).exists())
         self.pool = ReaderPool(self._open_reader, self.settings)
@@ -440,8 +439,9 @@ class SqliteShard:
         return self._committed
 
     def sealed_at(self, gtrid: str) -> int:
-        rows = list(self.autocommit_query(_SEALED_AT, (gtrid,), inline=False))
-        return decode_header(rows[0][0]).time_us if rows else 0  # type: ignore[arg-type]
+        with self.chain.reading() as reader:
+            headers = reader.headers_of(gtrid)
+        return decode_header(headers[-1]).time_us if headers else 0
 
     # -- the rest
 
@@ -492,6 +492,7 @@ class SqliteShard:
 
     def close_file(self) -> bool:
         """Close all connections. Return whether the file has all of its commits."""
+        self.rewriting.close()
         self._closed = True
         self._checkpointer.stop()
         self._reader_threads.close()

@@ -191,6 +191,7 @@ class ShardFile:
                 raise
             raise self._failed(failed) from failed
         self.failure, self.log_number = None, max(self.log_number, commits[-1].number)
+        height = self.height
         for commit in commits:
             entry = commit.entries[shard]
             self.height = entry.block[0] if entry.block is not None else self.height
@@ -200,6 +201,8 @@ class ShardFile:
         self.applied, self.kept = commits[-1].position, entry.promised
         for _ in commits:
             self.backlog.popleft()
+        if self.height != height:
+            shard.rewriting.grown(height)
         shard.engine.grown()
 
     def _failed(self, failed: Exception) -> FaunaError:
@@ -424,6 +427,8 @@ class ShardFile:
                 sealer.committed()
                 self.height = sealer.height
         self._shard.counters.clear()
+        if self.height != height:
+            self._shard.rewriting.grown(height)
         self.is_unsynced = not self._is_durable and (self.is_unsynced or self.height != height)
         return f"{self._shard.number}:{self.height}" if self.height != height else ""
 

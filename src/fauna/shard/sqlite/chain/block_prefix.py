@@ -12,6 +12,7 @@ from fauna.chain.merkle import Frontier
 from fauna.chain.packing import Packer
 from fauna.shard.spool import Spool
 from fauna.shard.sqlite.chain.block_sealer import pack_parts
+from fauna.shard.sqlite.chain.labels import Part
 
 
 def encode_changes(kind: int, table: str, rows: list[tuple[Any, ...]]) -> list[bytes]:
@@ -28,17 +29,22 @@ class BlockPrefix:
         self._frontier = Frontier()
         self._packer = Packer()
         self._parts = Spool()
+        self._labels: list[str] = []
 
     def add(self, changes: list[bytes]) -> None:
-        pack_parts(changes, self._frontier, self._packer, lambda number, part: self._parts.add(part))
+        pack_parts(changes, self._frontier, self._packer, self._put)
 
-    def ending_with(self, changes: list[bytes]) -> tuple[Frontier, Callable[[], Iterator[bytes]]]:
+    def _put(self, number: int, part: Part) -> None:
+        self._parts.add(part[1])
+        self._labels.append(part[0])
+
+    def ending_with(self, changes: list[bytes]) -> tuple[Frontier, Callable[[], Iterator[Part]]]:
         """Return the hashes and the parts of the prefix followed by `changes`.  The prefix can grow until the parts are read."""
         frontier = Frontier()
         frontier.size, frontier.peaks = self._frontier.size, list(self._frontier.peaks)
-        last: list[bytes] = []
+        last: list[Part] = []
         pack_parts(changes, frontier, self._packer, lambda number, part: last.append(part))
-        return frontier, lambda: chain(self._parts, last)
+        return frontier, lambda: chain(zip(self._labels, self._parts, strict=True), last)
 
     def close(self) -> None:
         self._parts.close()

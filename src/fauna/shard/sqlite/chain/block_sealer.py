@@ -1,11 +1,5 @@
 """Sealing: a transaction's changes are written as a block, within the same transaction.
 
-    fauna_blocks(height, header, payload, hash)  one row per block. The payload is a codec byte and the changes; the hash
-    covers the header, which no successor confirms while the block is the latest
-    fauna_block_parts(height, part, payload)     the payload of a block too large for one row; each part has a codec byte
-    fauna_transactions(gtrid, height)            the blocks of named transactions; a client may reuse a name
-    fauna_pruned(name, until_us, height, looked, changes)   the changes that retention has removed; see pruning.py
-
 `captured.py` collects the changes row by row. `netting.py` combines them at the end, so that a block has each row's old and
 new values once. A large block is written in parts before its commit gets a timestamp.
 """
@@ -20,30 +14,21 @@ from typing import Final
 
 from fauna.chain.encoding import Header, block_hash, decode_header, genesis, varint
 from fauna.chain.merkle import Frontier
-from fauna.chain.packing import IN_PARTS, PART_BYTES, Packer
+from fauna.chain.packing import IN_PARTS, PART_BYTES, Packer, joined
 from fauna.clock import HybridClock
 from fauna.shard.sqlite.chain.captured import Captured
+from fauna.shard.sqlite.chain.labels import Part, labelled
 from fauna.shard.sqlite.chain.leaves import add_changes
 from fauna.shard.sqlite.chain.netting import netted
 from fauna.shard.sqlite.chain.rows_to_read import RowsToRead
 from fauna.shard.sqlite.chain.sealed_tables import ANY, SealedTables
+from fauna.shard.sqlite.chain.tables import INSERT_PART, PUT_LABEL, place_of
 from fauna.shard.sqlite.connection import LARGE_BYTES, Handle
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.stamp import Stamp
 
-CREATE: Final[tuple[str, ...]] = (
-    "CREATE TABLE IF NOT EXISTS fauna_blocks (height INTEGER PRIMARY KEY, header BLOB NOT NULL, payload BLOB NOT NULL, "
-    "hash BLOB NOT NULL) STRICT",
-    "CREATE TABLE IF NOT EXISTS fauna_block_parts (height INTEGER NOT NULL, part INTEGER NOT NULL, payload BLOB NOT NULL, "
-    "PRIMARY KEY (height, part)) STRICT, WITHOUT ROWID",
-    "CREATE TABLE IF NOT EXISTS fauna_transactions (gtrid TEXT NOT NULL, height INTEGER NOT NULL, PRIMARY KEY (gtrid, height)) "
-    "STRICT, WITHOUT ROWID",
-    "CREATE TABLE IF NOT EXISTS fauna_pruned (name TEXT PRIMARY KEY, until_us INTEGER NOT NULL, height INTEGER NOT NULL, "
-    "looked INTEGER NOT NULL, changes INTEGER NOT NULL) STRICT, WITHOUT ROWID",
-)
 _AT_ONCE_BYTES: Final = 1 << 16
 _INSERT_BLOCK: Final = "INSERT INTO fauna_blocks VALUES (?1, ?2, ?3, ?4)"
-_INSERT_PART: Final = "INSERT INTO fauna_block_parts VALUES (?1, ?2, ?3)"
 _INSERT_TRANSACTION: Final = "INSERT INTO fauna_transactions VALUES (?1, ?2)"
 _HEAD: Final = "SELECT header FROM fauna_blocks ORDER BY height DESC LIMIT 1"
 
@@ -70,7 +55,7 @@ class Sealer:
         self.tables = SealedTables(self._execute, committed, settings)
         self._to_read = RowsToRead(handle, self.tables, committed)
         self.captured = Captured(self.tables, self._to_read, settings)
-        self.prefix: tuple[Frontier, Callable[[], Iterator[bytes]]] | None = None
+        self.prefix: tuple[Frontier, Callable[[], Iterator[Part]]] | None = None
         self._ahead: tuple[Frontier, bytes, bool] | None = None  # from `seal_ahead`: hashes, payload, has DDL
         # The latest block in the open transaction; the height is 0 if there is none.
         self._sealing_height = self._sealing_time_us = self._sealing_schema = 0
@@ -164,10 +149,18 @@ class Sealer:
             frontier = Frontier()
             parts.append(add_changes(frontier, changes))
             root = frontier.root()
-        self._put(stamp, root, len(changes), self._packer.pack(parts), defines)
+        self._put(stamp, root, len(changes), self._payload(self.height + 1, parts), defines)
 
-    def _put_part(self, height: int, part: int, packed: bytes) -> None:
-        self._execute(_INSERT_PART, (height, part, packed), can_cache=len(packed) < LARGE_BYTES)
+    def _payload(self, height: int, pieces: list[bytes]) -> bytes:
+        """Return the payload of a block without parts, and store its label if it needs one."""
+        label, payload = labelled(self._packer, joined(pieces))
+        if label:
+            self._execute(PUT_LABEL, (height, label))
+        return payload
+
+    def _put_part(self, height: int, part: int, packed: Part) -> None:
+        label, payload = packed
+        self._execute(INSERT_PART, (place_of(height, part), label, 0, payload), can_cache=len(payload) < LARGE_BYTES)
 
     def _put_parts(self, height: int, changes: Iterable[bytes], frontier: Frontier, part: int = 0) -> bytes:
         """Store changes in parts and add them to the frontier. Return the payload that marks a multi-part block."""
@@ -229,7 +222,7 @@ class Sealer:
         left = iter(changes)
         stored = list(islice(left, self._rows_max))
         if len(stored) < self._rows_max and sum(map(len, stored)) <= PART_BYTES:
-            payload = self._packer.pack([varint(len(change)) + change for change in stored])
+            payload = self._payload(decoded.height, [varint(len(change)) + change for change in stored])
         else:
             payload = self._put_parts(decoded.height, chain(stored, left), Frontier())
         self._store(decoded, header, payload)
@@ -237,7 +230,7 @@ class Sealer:
 
 
 def pack_parts(
-    changes: Iterable[bytes], frontier: Frontier, packer: Packer, put: Callable[[int, bytes], None], part: int = 0
+    changes: Iterable[bytes], frontier: Frontier, packer: Packer, put: Callable[[int, Part], None], part: int = 0
 ) -> None:
     """Add changes to the frontier, and `put` them in numbered parts of a size that readers accept, starting with `part`."""
     parts: list[bytes] = []
@@ -262,12 +255,12 @@ def pack_parts(
         run.clear()  # keep at most one copy of a large change besides the engine's
         if size >= PART_BYTES:
             add_small()
-            put(part, packer.pack(parts))
+            put(part, labelled(packer, joined(parts), always=True))
             size = 0
             part += 1
     add_small()
     if parts:
-        put(part, packer.pack(parts))
+        put(part, labelled(packer, joined(parts), always=True))
 
 
 def _runs(changes: Iterable[bytes]) -> Iterator[list[bytes]]:

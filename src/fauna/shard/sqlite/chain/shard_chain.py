@@ -27,9 +27,9 @@ class ShardChain:
         self._shard = shard
 
     def header(self, height: int) -> Header | None:
-        sql = "SELECT header FROM fauna_blocks WHERE height = ?1"
-        rows = list(self._shard.autocommit_query(sql, (height,), inline=False))
-        return decode_header(rows[0][0]) if rows else None  # type: ignore[arg-type]
+        with self.reading() as reader:
+            header = reader.header(height)
+        return decode_header(header) if header is not None else None
 
     def blocks_of(self, name: str) -> list[int]:
         number, _, height = name.partition(":")
@@ -73,8 +73,14 @@ class ShardChain:
         self, stop: Callable[[], bool] = lambda: False, rest: Callable[[], None] = lambda: None, watch: Watch | None = None
     ) -> int:
         """Pack all blocks that can be packed now, and return their number. The arguments are as in `Pruning.prune`."""
-        return 0
+        from fauna.shard.sqlite.chain.packer import pack_blocks
+
+        self._shard.file.catch_up(watch=watch)
+        return pack_blocks(self._shard, self._shard.height, whole=True, stop=stop, rest=rest, watch=watch)
 
     def stored_bytes_by_table(self) -> dict[str, tuple[int, int]]:
         """Return the approximate stored bytes and the number of unpruned changes of each physical table's history."""
-        return {}
+        from fauna.shard.sqlite.chain.sizes import stored_bytes_by_table
+
+        with self.reading() as reader:
+            return stored_bytes_by_table(reader)

@@ -13,7 +13,9 @@ from fauna.chain.merkle import Frontier
 from fauna.chain.packing import IN_PARTS, Packer, unpacked
 from fauna.errors import StartError
 from fauna.native.library import encode_row_changes, seal_block
+from fauna.shard.sqlite.chain.labels import Part, labelled
 from fauna.shard.sqlite.chain.netting import CATALOG
+from fauna.shard.sqlite.chain.tables import place_of
 from fauna.shard.sqlite.row_writer import Encoded
 from fauna.shard.sqlite.transactions.changes import Change
 from fauna.shard.sqlite.transactions.commit_log import BLOCK, HEADER_LENGTH, PART, UNSEALED, CommitLog, Frame, split_block
@@ -64,7 +66,7 @@ class Entry:
         self.rows: list[Change] = []
         self.counters: tuple[tuple[int, int], ...] = ()
         self.block: tuple[int, bytes, bytes, bytes] | None = None
-        self.parts: Callable[[], Iterable[bytes]] = tuple
+        self.parts: Callable[[], Iterable[Part]] = tuple
 
     def add(self, changes: list[Change], tables: Iterable[Table], size: int) -> None:
         sealed = changes
@@ -107,7 +109,9 @@ class Entry:
             _, header, payload, found = seal_block(
                 sealed.few, shard.number, height, previous, stamp.time_us, stamp.name(), stamp.user, schema
             )
-            payload = packer.packed(payload)
+            label, payload = labelled(packer, payload)
+            if label:
+                self.rows.append((shard.table("fauna_labels"), height, None, (height, label)))
         else:
             frontier, payload = Frontier(), packer.pack([])
             if sealed.prefix is not None:
@@ -128,11 +132,11 @@ class Entry:
             _, header, payload, _ = self.block
             frames = ((number, BLOCK, HEADER_LENGTH.pack(len(header)) + header + payload),)
             if self.sealed.prefix is not None:
-                frames = chain(((number, PART, part) for part in self.parts()), frames)
+                frames = chain(((number, PART, part) for _, part in self.parts()), frames)
         if unsealed is None:
             return frames
         if unsealed.prefix is not None:
-            return chain(frames, ((number, UNSEALED, part) for part in unsealed.prefix.ending_with(unsealed.few)[1]()))
+            return chain(frames, ((number, UNSEALED, part) for _, part in unsealed.prefix.ending_with(unsealed.few)[1]()))
         return chain(frames, ((number, UNSEALED, packer.pack([varint(len(change)) + change for change in unsealed.few])),))
 
     def logged(self, time_us: int) -> None:
@@ -207,8 +211,11 @@ class Commit:
         if len(self.entries) == 1 and not changes.is_large and entry.sealed.prefix is None:
             return (changes.tail + entry.rows,)
         own = changes.as_stored(frozenset([table for table in self.tables if table.shard is shard]))
-        table, height = shard.table("fauna_block_parts"), entry.block[0] if entry.block is not None else 0
-        parts: Iterator[list[Change]] = ([(table, (), None, (height, *part))] for part in enumerate(entry.parts()))
+        table, height = shard.table("fauna_parts"), entry.block[0] if entry.block is not None else 0
+        parts: Iterator[list[Change]] = (
+            [(table, place, None, (place, label, 0, payload))]
+            for place, (label, payload) in enumerate(entry.parts(), place_of(height, 0))
+        )
         return chain(own, parts, (entry.rows,))
 
 

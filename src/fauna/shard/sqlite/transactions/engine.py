@@ -446,6 +446,8 @@ class Engine:
         """Close the shards. Open transactions are lost; the log is removed once the files have all its commits."""
         if self._is_closed:
             return
+        for shard in self.shards:
+            shard.rewriting.close()
         self.finish_deferred()
         with self.committing:
             self._is_closed = True
