@@ -129,7 +129,7 @@ import sys
 from fauna import database
 from fauna.shard.sqlite.chain import packer, rewriting
 
-packer._BLOCKS, rewriting._FIRST_ROUND_S, rewriting._ROUND_S, rewriting._REST_PER_WORK = 3, 0.001, 0.001, 0
+packer._BLOCKS, rewriting._FIRST_ROUND_S, rewriting._ROUND_S, rewriting._REST_IF_IDLE = 3, 0.001, 0.001, 0
 with database.connect(path=sys.argv[1], database="shop") as db:
     while True:
         db.execute("UPDATE notes SET n = n + 1, body = IF(RAND() < 0.3, REPEAT(UUID(), 9), body) WHERE id = 1")

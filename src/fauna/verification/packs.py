@@ -6,14 +6,14 @@ Hints and the totals of sizes are not checked: the former are never trusted, and
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 import apsw
 
 from fauna.chain.encoding import Malformed, decode_header
 from fauna.chain.packing import IN_PARTS, unpacked
-from fauna.shard.sqlite.chain.blocks import LABELS, BlockReader, BlockRow, Pack
+from fauna.shard.sqlite.chain.blocks import LABELS, BlockReader, BlockRow, Marks, Pack
 from fauna.shard.sqlite.chain.labels import check_label, read_label
 from fauna.shard.sqlite.chain.pack_format import SLOT_BITS, decode_items, decode_part, ids_in
 from fauna.shard.sqlite.chain.shared_values import decode_uses
@@ -26,8 +26,8 @@ class CheckingReader(BlockReader):
         super().__init__(connection)
         self._labels: dict[int, str] = {}  # for the latest batch: those of unpacked blocks, or a pack's for its large block
 
-    def _rows_of(self, pack: Pack, first: int, last: int, names: Collection[bytes] | None) -> list[BlockRow]:
-        rows = super()._rows_of(pack, first, last, names)
+    def _rows_of(self, pack: Pack, first: int, last: int, marks: Marks) -> list[BlockRow]:
+        rows = super()._rows_of(pack, first, last, marks)
         check_label(pack.label, b"".join([memoryview(payload)[1:] for _, _, payload, _ in rows]))
         self._labels = {height: pack.label for height, _, payload, _ in rows if payload == IN_PARTS}
         return rows

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import apsw
 
-from fauna.chain.encoding import Header, Malformed, block_hash, decode_header, split_payload, text
+from fauna.chain.encoding import PRUNED, RESET, REWRITE, Header, Malformed, block_hash, decode_header, split_payload, text, zigzag
 from fauna.chain.packing import IN_PARTS, PART_BYTES, RAW, Packer, unpacked
 from fauna.nodes import immutable
 from fauna.shard.sqlite.chain.labels import may_have
@@ -41,6 +41,8 @@ _PART_LABELS: Final = f"SELECT place - ?1, label, is_packed FROM fauna_parts WHE
 _OLD_PART: Final = "SELECT NULL, 0, payload FROM fauna_block_parts WHERE height = ?1 AND part = ?2"
 _OLD_PARTS: Final = "SELECT part, NULL, 0 FROM fauna_block_parts WHERE height = ?1"
 
+Marks = Collection[bytes] | None
+"""If given, a packed payload that has none of these bytes outside its long values is read as empty, which is much faster."""
 BlockRow = tuple[int, bytes, bytes, bytes | None]
 """A block's height, header and payload, and the hash that is stored with it unless it is packed."""
 
@@ -79,6 +81,15 @@ def rest_after(data: bytes) -> None:
     """Yield the interpreter lock after large `data` was copied, because it will be copied again."""
     if len(data) >= LARGE_BYTES:
         time.sleep(0)
+
+
+def _joined(skeleton: bytes, groups: Groups, marks: Marks) -> bytes:
+    return payload_of(skeleton, groups.__getitem__) if marks is None or any(map(skeleton.__contains__, marks)) else b""
+
+
+def _marks_of_row(table: bytes, key: int) -> list[bytes]:
+    """Return bytes of which every change that may concern this row has some."""
+    return [table + zigzag(key), *[bytes([kind]) + table for kind in (REWRITE, RESET, PRUNED)]]
 
 
 def _missing(height: int) -> Malformed:
@@ -195,8 +206,8 @@ class BlockReader:
         for height, header, payload, _ in self.block_rows(first, last):
             yield Block(int(height), bytes(header), bytes(payload))
 
-    def block_rows(self, first: int, last: int, names: Collection[bytes] | None = None) -> Iterator[BlockRow]:
-        """Yield the rows for `blocks`. A packed block that has none of the encoded table `names` gets an empty payload.
+    def block_rows(self, first: int, last: int, marks: Marks = None) -> Iterator[BlockRow]:
+        """Yield the rows for `blocks`.
 
         They are fetched in small batches, with no statement left open in between: that would pin the connection's snapshot
         until an abandoned generator happens to be closed.
@@ -205,7 +216,7 @@ class BlockReader:
             with self._snapshot():
                 pack = self.pack_from(first)
                 if pack is not None:
-                    rows = self._rows_of(pack, max(first, pack.first), min(last, pack.last), names)
+                    rows = self._rows_of(pack, max(first, pack.first), min(last, pack.last), marks)
                 else:
                     rows = self._unpacked_rows(first, last)
             yield from rows
@@ -221,18 +232,13 @@ class BlockReader:
             return self._pack
         return None
 
-    def _rows_of(self, pack: Pack, first: int, last: int, names: Collection[bytes] | None) -> list[BlockRow]:
+    def _rows_of(self, pack: Pack, first: int, last: int, marks: Marks) -> list[BlockRow]:
         """Return the first few of these blocks of a pack."""
         rows: list[BlockRow] = []
-        size, group = 0, pack.groups.__getitem__
+        size = 0
         for height in range(first, min(last + 1, first + 4 * _BLOCKS_AT_ONCE)):
             skeleton = pack.skeletons[height - pack.first]
-            if not skeleton:
-                payload = IN_PARTS
-            elif names is None or any(map(skeleton.__contains__, names)):
-                payload = RAW + payload_of(skeleton, group)
-            else:
-                payload = RAW
+            payload = RAW + _joined(skeleton, pack.groups, marks) if skeleton else IN_PARTS
             rows.append((height, pack.headers[height - pack.first], payload, None))
             size += len(payload)
             if size > PART_BYTES:
@@ -270,17 +276,17 @@ class BlockReader:
         except KeyError as absent:
             raise Malformed(f"part {absent} of a commit's recorded changes is missing") from None
 
-    def part(self, height: int, part: int) -> bytes:
+    def part(self, height: int, part: int, marks: Marks = None) -> bytes:
         """Return a decompressed part of a block that has parts."""
-        is_packed, payload = self._part(height, part)
+        is_packed, payload = self._part(height, part, marks)
         return payload if is_packed else unpacked(payload)
 
-    def _part(self, height: int, part: int) -> tuple[bool, bytes]:
+    def _part(self, height: int, part: int, marks: Marks = None) -> tuple[bool, bytes]:
         """Return whether a part is packed, and then its changes, or else its stored payload."""
         with self._snapshot():
             _, is_packed, payload = self.part_row(height, part)
             if is_packed:
-                payload = payload_of(decode_part(payload), Groups(self.query).__getitem__)
+                payload = _joined(decode_part(payload), Groups(self.query), marks)
         rest_after(payload)
         return is_packed, payload
 
@@ -291,29 +297,36 @@ class BlockReader:
         raise Malformed(f"part {part} of a commit's recorded changes is missing")
 
     def payloads_of(
-        self, tables: Collection[str], first: int, last: int, *, newest_first: bool = False
+        self, tables: Collection[str], first: int, last: int, *, newest_first: bool = False, key: int | None = None
     ) -> Generator[tuple[Header, bytes]]:
         """Yield the header and the decompressed parts of the blocks `first` to `last` that may have changes of these tables.
 
         `tables` are physical names; "sqlite" selects SCHEMA changes. A PRUNED entry counts as a change of its table. A part
         consists of whole changes, and may have those of other tables too. `newest_first` reverses blocks and parts, but not
-        the changes within a part. Raise Malformed if a block is missing or cannot be read.
+        the changes within a part. With a `key`, it may leave out the INSERT, UPDATE and DELETE changes of other rows.
+        Raise Malformed if a block is missing or cannot be read.
         """
         step, names = -1 if newest_first else 1, [text(table) for table in tables]
+        marks = names if key is None else [mark for name in names for mark in _marks_of_row(name, key)]
         for start in range(max(first, 1), last + 1, _LABELS_AT_ONCE)[::step]:
             for heights in self.ranges_of(tables, start, min(last, start + _LABELS_AT_ONCE - 1))[::step]:
                 for few in batched(heights[::step], _BLOCKS_AT_ONCE, strict=False):
-                    rows = list(self.block_rows(min(few), max(few), names))
+                    rows = list(self.block_rows(min(few), max(few), marks))
                     if len(rows) != len(few):
                         raise _missing(min(set(few) - {row[0] for row in rows}))
                     for height, encoded, payload, _ in rows[::step]:
                         if payload == IN_PARTS:
-                            header = decode_header(encoded)
-                            for part, (label, _) in list(enumerate(self.part_labels(height)))[::step]:
-                                if label is None or may_have(label, tables):
-                                    yield header, self.part(height, part)
+                            yield from self._parts_of(decode_header(encoded), height, tables, marks, step)
                         elif any(map((changes := unpacked(payload)).__contains__, names)):
                             yield decode_header(encoded), changes
+
+    def _parts_of(
+        self, header: Header, height: int, tables: Collection[str], marks: Marks, step: int
+    ) -> Iterator[tuple[Header, bytes]]:
+        for part, (label, _) in list(enumerate(self.part_labels(height)))[::step]:
+            found = [self.part(height, part, marks) if label is None or may_have(label, tables) else b""]
+            if found[0]:
+                yield header, found.pop()  # it may be large, so only the caller keeps it
 
     def ranges_of(self, tables: Collection[str], first: int, last: int) -> list[range]:
         """Return the heights from `first` to `last`, without those that labels show to have no changes of these tables."""

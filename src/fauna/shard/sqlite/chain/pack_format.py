@@ -31,7 +31,6 @@ PAYLOAD_BYTES_MAX: Final = 32 << 20
 _CONTENT_BYTES_MAX: Final = PAYLOAD_BYTES_MAX + (8 << 20)
 _HASH_BYTES: Final = 32
 _LEVEL: Final = 3
-_CACHED: Final = 16
 
 
 def encode_items(items: list[bytes], prefix: bytes = b"") -> bytes:
@@ -63,7 +62,7 @@ def encode_headers(headers: Sequence[bytes]) -> bytes:
     return encode_items([lead, headers[0][starts[0] - _HASH_BYTES : starts[0]], block_hash(headers[-1]), roots, *rests])
 
 
-@lru_cache(_CACHED)
+@lru_cache(16)
 def decode_headers(first: int, last: int, stored: bytes) -> tuple[bytes, ...]:
     """Return the encoded headers of a pack. Raise Malformed unless they lead to the hash that it was packed with."""
     items = decode_items(stored)
@@ -85,11 +84,12 @@ def encode_skeletons(skeletons: list[bytes], headers: bytes) -> bytes:
     return encode_items(skeletons, _decompressed(headers))
 
 
-def decode_skeletons(stored: bytes, headers: bytes, count: int) -> list[bytes]:
+@lru_cache(2)  # for callers that read block after block, each with a new reader
+def decode_skeletons(stored: bytes, headers: bytes, count: int) -> tuple[bytes, ...]:
     skeletons = decode_items(stored, _decompressed(headers))
     if len(skeletons) != count:
         raise Malformed(f"a pack of {count} blocks has the changes of {len(skeletons)}")
-    return skeletons
+    return tuple(skeletons)
 
 
 def decode_part(stored: bytes) -> bytes:

@@ -19,7 +19,14 @@ _POLL_INTERVAL_S: Final = 0.1
 _FIRST_ROUND_S: Final = 1.0  # a shorter program imports nothing for packing
 _ROUND_S: Final = 5.0  # also the least age of a packed block, so that followers and streams read unpacked ones
 _RETRY_S: Final = 600.0
-_REST_PER_WORK: Final = 9  # while clients commit, packing takes a tenth of the time at most
+# The pause after a step, as a multiple of its processor time. A busy process gives packing 2 % of its time, and more only
+# once a round has lasted so long that the unpacked blocks would otherwise pile up.
+_REST_IF_IDLE: Final = 1
+_REST_IF_BUSY: Final = 49
+_REST_IF_BEHIND: Final = 3
+_BEHIND_S: Final = 60.0
+_BUSY_SHARE: Final = 0.25  # of a processor, used by the other threads
+_PAUSE_S: Final = 0.1  # between two looks at that
 _FREE_BYTES_MIN: Final = 64 << 20  # the rest of a disk is left to commits
 
 
@@ -44,8 +51,8 @@ class Rewriting:
         self._has_grown, self._stopping = threading.Event(), threading.Event()
         self._runner: threading.Thread | None = None
         self._watch = Watch()
-        self._height = 0  # the chain's, when the thread last rested
-        self._worked_s = 0.0  # the thread's processor time by then
+        self._round_s = 0.0  # when the thread began its round
+        self._worked_s = 0.0  # its processor time when it began its step
 
     def alone(self, stop: Callable[[], bool]) -> contextlib.AbstractContextManager[bool]:
         """Keep others from packing and pruning, from a step's first read to its commit. The value is as for `held`."""
@@ -83,7 +90,7 @@ class Rewriting:
     def _pack(self, last: int) -> bool:
         from fauna.shard.sqlite.chain.packer import pack_blocks
 
-        self._height, self._worked_s = self._shard.file.height, time.thread_time()
+        self._round_s, self._worked_s = time.monotonic(), time.thread_time()
         try:
             pack_blocks(self._shard, last, whole=False, stop=self._must_stop, rest=self._rest, watch=self._watch)
         except Exception as problem:  # noqa: BLE001 (a full disk, a damaged block: it is tried again)
@@ -96,7 +103,15 @@ class Rewriting:
         return self._stopping.is_set() or self._shard.engine.space.free_bytes() < _FREE_BYTES_MIN
 
     def _rest(self) -> None:
-        worked_s, is_busy = time.thread_time() - self._worked_s, self._shard.file.height != self._height
-        self._height = self._shard.file.height
-        self._stopping.wait(worked_s * (_REST_PER_WORK if is_busy else 1))
+        self._shard.make_room()
+        worked_s, begun_s = time.thread_time() - self._worked_s, time.monotonic()
+        end_s = begun_s + worked_s * (_REST_IF_BEHIND if begun_s - self._round_s > _BEHIND_S else _REST_IF_BUSY)
+        pause_s = worked_s * _REST_IF_IDLE
+        while pause_s > 0 and self._is_busy_during(pause_s):
+            pause_s = min(end_s - time.monotonic(), _PAUSE_S)
         self._worked_s = time.thread_time()
+
+    def _is_busy_during(self, pause_s: float) -> bool:
+        """Pause, and return whether the process has worked meanwhile."""
+        used_s = time.process_time()
+        return not self._stopping.wait(pause_s) and time.process_time() - used_s > _BUSY_SHARE * pause_s

@@ -1,4 +1,4 @@
-"""The tables in which a shard's file keeps its chain. docs/reference/chain-format.md describes their contents.
+"""The tables in which a shard's file keeps its chain.
 
 New blocks are rows of `fauna_blocks`. Packing moves the oldest of them to `fauna_packs`, but never the latest, so the packs
 hold the heights from 1 without a gap, and `fauna_blocks` the rest. Only `BlockReader` reads blocks from either.
