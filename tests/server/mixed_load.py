@@ -76,6 +76,8 @@ class Load:
         node = self.instance
         for shard in node.storage.shards:
             shard.past.know(shard.time_us)
+            for (name,) in shard.past.versions.rows("SELECT DISTINCT name FROM fauna_schema WHERE name GLOB 't[0-9]*'"):
+                shard.past.index(name, None)
 
     def _transaction(self) -> None:
         self.database.execute("START TRANSACTION")

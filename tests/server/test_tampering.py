@@ -204,7 +204,8 @@ EDITS = (
     Edit("a hash for proofs", sql("shard-0.history.db", "UPDATE fauna_subtrees SET hash = zeroblob(32)"), "fauna_subtrees: the hash at level 8, position 0"),
     Edit("a hash of no blocks", sql("shard-0.history.db", "INSERT INTO fauna_subtrees VALUES (8, 9, zeroblob(32))"), "fauna_subtrees: 1 hashes belong to no blocks"),
     Edit("that a past was lost", sql("shard-0.history.db", "INSERT INTO fauna_lost VALUES ('{log}', 5)"), "the table is listed in fauna_lost", "shop.log"),
-    Edit("a layout", sql("shard-0.history.db", "UPDATE fauna_layouts SET row_start = row_start + 1 WHERE name = '{orders}' AND row_end > 9e18"), "fauna_layouts"),
+    Edit("a layout", sql("shard-0.history.db", "UPDATE fauna_schema SET time_us = time_us + 1 WHERE name = '{orders}'"), "fauna_schema"),
+    Edit("up to where an index goes", sql("shard-0.history.db", "UPDATE fauna_built SET height = height + 1000 WHERE name = '{orders}'"), "but the chain ends at block", "shop.orders"),
 )  # fmt: skip
 
 

@@ -37,7 +37,7 @@ LAYERS = """
     sql
     plan
     access
-    shard upgrade.virtual_indexes
+    shard upgrade.virtual_indexes upgrade.row_versions
     ir
     link
     chain

@@ -171,10 +171,10 @@ def _rebuild(path: Path, new: Path, tables: Sequence[str], watcher: Watcher, *, 
         if has_history and row_versions.is_pruned(draft) and versions_file(path).exists():
             _copy(versions_file(path), versions_file(draft))
         if tables:
-            row_versions.build(draft, watcher)
+            row_versions.build(draft, watcher, tables)
         with closing(connect(draft)) as connection:
             register(connection, configure)
-            with closing(Versions(draft, lambda: connect(draft), configure)) as versions:
+            with closing(Versions(draft, configure)) as versions:
                 for table in tables:
                     _refill(connection, versions, table)
             copying.rewrite_file(connection, new, lambda done, total: watcher(Step(f"writing {path.name}", done, total)))
@@ -211,7 +211,8 @@ def _refill(connection: apsw.Connection, versions: Versions, table: str) -> None
         configure(past)
         for sql in (*[sql for _, name, sql in objects if name == table], *virtual, *filling):
             run(sql)
-        rows = past.execute(f"SELECT {written} FROM {layouts[-1].table} WHERE row_end = ?", (CURRENT,))
+        held = layouts[-1].table  # it does not exist if the table has never had rows
+        rows = past.execute(f"SELECT {written} FROM {held} WHERE row_end = {CURRENT}") if past.table_exists("main", held) else ()
         connection.executemany(f'INSERT INTO "{table}" ({written}) VALUES ({", ".join("?" * (written.count(",") + 1))})', rows)
         for sql in later:
             run(sql)

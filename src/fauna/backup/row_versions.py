@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from contextlib import closing
 from pathlib import Path
 
@@ -12,20 +13,18 @@ from fauna.shard.sqlite_files import connect
 
 
 def is_pruned(shard: Path) -> bool:
+    return bool(_pruned_tables(shard))
+
+
+def build(shard: Path, watcher: Watcher, tables: Iterable[str] = ()) -> None:
+    """Index the versions of these tables and of the pruned ones, in a shard that no process has open."""
+    with closing(Versions(shard, configure)) as versions:
+        for name in sorted({*tables, *_pruned_tables(shard)}):
+            versions.build(name, pace=lambda done: watcher(Step("reading the chain", round(100 * done), 100, "%")))
+
+
+def _pruned_tables(shard: Path) -> list[str]:
     with closing(connect(shard)) as connection:
-        return connection.table_exists("main", "fauna_pruned") and bool(
-            connection.execute("SELECT sum(changes) FROM fauna_pruned").get
-        )
-
-
-def build(shard: Path, watcher: Watcher) -> None:
-    """Bring the row versions of a shard that no process has open up to its last block."""
-    with closing(connect(shard)) as connection:
-        height = connection.execute("SELECT max(height) FROM fauna_blocks").get
-    with closing(Versions(shard, lambda: connect(shard), configure)) as versions:
-
-        def report() -> bool:
-            watcher(Step("reading the chain", versions.height, height, "blocks"))
-            return False
-
-        versions.catch_up(height, stop=report)
+        if not connection.table_exists("main", "fauna_pruned"):
+            return []
+        return [str(name) for (name,) in connection.execute("SELECT name FROM fauna_pruned WHERE changes")]

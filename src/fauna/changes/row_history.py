@@ -26,6 +26,7 @@ from fauna.changes.json_values import shortest_single
 from fauna.changes.key_arguments import stored_key_part
 from fauna.errors import SqlError, error
 from fauna.shard.chained import ChainedShard
+from fauna.shard.interrupt import Watch
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.runtime.declared import TEXTUAL, bytes_of
@@ -111,8 +112,9 @@ class _Found:
 
 
 def row_history(
-    shards: Sequence[ChainedShard], past: Past, schema: str, name: str, key: Key, secrets: Secrets = _UNKNOWN, zone: str = "UTC"
-) -> RowHistory:
+    shards: Sequence[ChainedShard], past: Past, schema: str, name: str, key: Key, secrets: Secrets = _UNKNOWN, zone: str = "UTC",
+    watch: Watch | None = None,
+) -> RowHistory:  # fmt: skip
     """Return a row's history, which may take long. A TIMESTAMP in `key` is a local time of `zone`.
 
     Raise error 1146 if the table never existed, 1105 if the key does not match the primary key, and 1032 if the row never
@@ -126,6 +128,8 @@ def row_history(
     secret = {number for each in definitions for number in protected_since(each.table, today)}
     names = _key_columns(latest, key)
     defined_at = {each.row_start for each in definitions}
+    for table_id in {each.table.id for each in definitions}:
+        past.index(table_id, watch)
     found: list[_Found] = []
     for shard in shards if placement_of(latest).kind == "HASH" else shards[:1]:
         for each in {each.table.id: each.table for each in definitions}:

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from fauna.catalog.literals import sqlite_name
-from fauna.catalog.sqlite.row_versions import ROW_END, ROW_START, SCHEMA
+from fauna.catalog.sqlite.row_versions import ROW_END, ROW_START
 from fauna.chain.encoding import block_hash, split_payload
 from fauna.chain.packing import IN_PARTS
 from fauna.cluster.chain.requests import SOCKET, WORKING, decoded, encoded
@@ -25,9 +25,10 @@ from fauna.cluster_ledger.node import STARTING, Node
 from fauna.cluster_ledger.store import ALL_TABLES, Store
 from fauna.errors import FaunaError, SqlError
 from fauna.follow.file_copies import FileCopies
+from fauna.shard.row_versions import not_kept
+from fauna.shard.sqlite.history.reading import until
 from fauna.shard.sqlite.history.versions import Versions
 from fauna.txn import history_space
-from fauna.txn.history import not_kept
 
 log = logging.getLogger(__name__)
 _CONNECTIONS_MAX: Final = 512
@@ -168,13 +169,12 @@ class _Connection:
 
     def _versions(self) -> Versions:
         past = self._store.shard.past
-
-        def must_stop() -> bool:
-            must_have_room()
-            return self._abandoned.is_set()
-
-        past.know(self._needed_us, must_stop)
+        past.know(self._needed_us, self._must_stop)
         return past.versions
+
+    def _must_stop(self) -> bool:
+        must_have_room()
+        return self._abandoned.is_set()
 
     def call_catalogs(self, name: str, *arguments: Any) -> Any:
         self._versions()
@@ -216,7 +216,7 @@ class _Connection:
         return self._store.query(query, ALL_TABLES, from_us, until_us)
 
     def call_definition(self, table: str) -> list[str]:
-        return self._versions().definitions(table)
+        return [layout.creation for layout in [self._versions().layout_named(table)] if layout is not None]
 
     def call_scan(self, table: str, columns: list[str], conditions: list[list[Any]], after: int, limit: int) -> tuple[Any, bool]:
         """Return a page of versions, each followed by its rowid, and whether more may follow."""
@@ -229,14 +229,14 @@ class _Connection:
         return page
 
     def _page(self, table: str, columns: list[str], conditions: list[list[Any]], after: int, limit: int) -> tuple[Any, bool]:
-        if not self._versions().definitions(table):  # the table is older than this shard
+        if (versions := self._versions()).layout_named(table) is None:  # the table is older than this shard
             return [], False
         assert all(operator in _OPERATORS for _, operator, _ in conditions)
         where = "".join([f"{sqlite_name(column)} {operator} ? AND " for column, operator, _ in conditions])
-        source = f"{SCHEMA}.{table} WHERE {where}rowid > ? ORDER BY rowid LIMIT ?"
+        source = f"{table} WHERE {where}rowid > ? ORDER BY rowid LIMIT ?"
         query = f"SELECT {', '.join([*map(sqlite_name, columns), 'rowid'])} FROM {source}"
         params, found, size = (*[value for _, _, value in conditions], after, limit), [], 0
-        with closing(self._store.shard.autocommit_query(query, params, inline=False)) as rows:
+        with closing(versions.select(table, query, params, until(self._must_stop))) as rows:
             for row in rows:
                 found.append(row)
                 size += sum([len(value) for value in row if isinstance(value, (str, bytes))])

@@ -2,7 +2,7 @@
 
 import ssl
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any
+from typing import Any, Protocol
 
 import apsw
 
@@ -264,3 +264,50 @@ def insert_changes(changes: list[Any], statements: object, /) -> int: ...
 def decode_row_changes(table: object, encoded: list[bytes], /) -> list[Any]: ...
 def apply_encoded(table: object, encoded: list[bytes], statements: object, /) -> int: ...
 def apply_changes(changes: list[Any], start: int, backward: bool, forced: bool, statements: object, /) -> int: ...
+def changes_in(payload: bytes, tables: tuple[str, ...], with_before: bool, /) -> list[tuple[int, str, int, Any, Any]]:
+    """Return kind, table, key, row before and row after of these tables' changes. Raise ValueError if one is malformed.
+
+    A SCHEMA change has its statement in place of the row after. Without `with_before`, the rows before are empty.
+    """
+
+def kinds_in(payload: bytes, /) -> list[tuple[int, str]]:
+    """Return the kind and the table of each run of such changes. Raise ValueError if one is malformed."""
+
+def rows_before(
+    payload: bytes, start: int, table: str, width: int, which: int | bytearray, is_rewritten: bool, /
+) -> tuple[list[tuple[Any, ...]], int, int]:
+    """Return the table's rows before their changes, from offset `start` on. Raise ValueError if a change is malformed.
+
+    Each row is its key and `width` values, which are NULL if it did not exist. The scan stops after a RESET or PRUNED change:
+    its kind (otherwise 0) and the next offset are returned too.
+
+    which         a key, for only its first change; or zeroed memory that remembers keys across calls, so that most repeated
+                  changes of a row are left out
+    is_rewritten  a REWRITE has the row as it was before. Otherwise it inserts the row
+    """
+
+class ForwardingCursor(Protocol):
+    def query(self, plan: str, integers: list[int | None], /) -> tuple[apsw.Connection, str] | None:
+        """Return the query of a scan, or None for no rows. Its columns are the rowid and then the table's.
+
+        Its parameters are the values of the chosen constraints, of which `integers` has those that are integers. Returning the
+        same tuple again reuses the prepared statement. The connection must stay open, and unused by others, until `close`.
+        """
+
+    def close(self) -> None: ...
+
+class ForwardingTable(Protocol):
+    declaration: str
+    def plan(
+        self, constraints: list[tuple[int, int, int, str | None]], order: list[tuple[int, int]], used: int, /
+    ) -> tuple[str, list[int], bool, float, int] | None:
+        """Plan a scan, given the usable constraints (number, column, operator, collation), the order (column, descending)
+        and the bits of the used columns.
+
+        Return the plan's text, the numbers of the chosen constraints, whether it has that order, its cost and its rows; or None
+        if the constraints do not suffice. SQLite tests all constraints again.
+        """
+
+    def open(self) -> ForwardingCursor: ...
+
+def create_forwarding_table(connection: apsw.Connection, name: str, table: ForwardingTable, /) -> None: ...

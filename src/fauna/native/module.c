@@ -57,6 +57,8 @@ static int (*const parts[])(PyObject *) = {
     add_digests,
     add_statement_stats,
     add_first_rows,
+    add_forwarding_tables,
+    add_payloads,
     add_generations,
     add_lines,
     add_normalize,

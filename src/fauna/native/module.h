@@ -32,6 +32,8 @@ int add_database_sync(PyObject *module);
 int add_digests(PyObject *module);
 int add_statement_stats(PyObject *module);
 int add_first_rows(PyObject *module);
+int add_forwarding_tables(PyObject *module);
+int add_payloads(PyObject *module);
 int add_generations(PyObject *module);
 int add_normalize(PyObject *module);
 int add_lines(PyObject *module);

@@ -33,6 +33,7 @@ enum { SQLITE_UTF8 = 1, SQLITE_DETERMINISTIC = 0x800, SQLITE_INNOCUOUS = 0x20000
 #define sqlite3_bind_null AT(6, int, sqlite3_stmt *, int)
 #define sqlite3_bind_parameter_count AT(7, int, sqlite3_stmt *)
 #define sqlite3_bind_text64 AT(194, int, sqlite3_stmt *, int, const char *, uint64_t, sqlite_destructor, unsigned char)
+#define sqlite3_bind_value AT(12, int, sqlite3_stmt *, int, const sqlite3_value *)
 #define sqlite3_changes64 AT(253, int64_t, sqlite3 *)
 #define sqlite3_clear_bindings AT(118, int, sqlite3_stmt *)
 #define sqlite3_column_blob AT(19, const void *, sqlite3_stmt *, int)
@@ -49,19 +50,23 @@ enum { SQLITE_UTF8 = 1, SQLITE_DETERMINISTIC = 0x800, SQLITE_INNOCUOUS = 0x20000
 #define sqlite3_create_function_v2 \
   AT(162, int, sqlite3 *, const char *, int, int, void *, void (*)(sqlite3_context *, int, sqlite3_value **), \
      void (*)(sqlite3_context *, int, sqlite3_value **), void (*)(sqlite3_context *), sqlite_destructor)
+#define sqlite3_create_module_v2 AT(119, int, sqlite3 *, const char *, const void *, void *, sqlite_destructor)
 #define sqlite3_create_window_function \
   AT(239, int, sqlite3 *, const char *, int, int, void *, void (*)(sqlite3_context *, int, sqlite3_value **), \
      void (*)(sqlite3_context *), void (*)(sqlite3_context *), void (*)(sqlite3_context *, int, sqlite3_value **), sqlite_destructor)
 #define sqlite3_db_handle AT(49, sqlite3 *, sqlite3_stmt *)
 #define sqlite3_db_mutex AT(164, sqlite3_mutex *, sqlite3 *)
+#define sqlite3_declare_vtab AT(50, int, sqlite3 *, const char *)
 #define sqlite3_errmsg AT(53, const char *, sqlite3 *)
 #define sqlite3_extended_errcode AT(166, int, sqlite3 *)
 #define sqlite3_file_control AT(127, int, sqlite3 *, const char *, int, void *)
 #define sqlite3_finalize AT(57, int, sqlite3_stmt *)
+#define sqlite3_free AT(58, void, void *)
 #define sqlite3_get_autocommit AT(60, int, sqlite3 *)
 #define sqlite3_get_auxdata AT(61, void *, sqlite3_context *, int)
 #define sqlite3_last_insert_rowid AT(65, int64_t, sqlite3 *)
 #define sqlite3_libversion_number AT(67, int, void)
+#define sqlite3_mprintf AT(69, char *, const char *, ...)
 #define sqlite3_mutex_enter AT(131, void, sqlite3_mutex *)
 #define sqlite3_mutex_leave AT(133, void, sqlite3_mutex *)
 #define sqlite3_mutex_try AT(134, int, sqlite3_mutex *)
@@ -95,5 +100,6 @@ enum { SQLITE_UTF8 = 1, SQLITE_DETERMINISTIC = 0x800, SQLITE_INNOCUOUS = 0x20000
 #define sqlite3_value_type AT(113, int, sqlite3_value *)
 #define sqlite3_vfs_find AT(141, void *, const char *)
 #define sqlite3_vfs_register AT(142, int, void *, int)
+#define sqlite3_vtab_collation AT(224, const char *, void *, int)
 
 #endif

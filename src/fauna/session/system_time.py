@@ -80,7 +80,7 @@ class SessionPastReader:
     @shielded
     def check_kept(self, table_id: int, us: int) -> None:
         if self._args is not None:
-            self._past.check_kept(table_id, us)
+            _admit(self._session, self._past, table_id, us)
             self._session.statement.past_states.append((table_id, us))
 
     @shielded
@@ -90,7 +90,7 @@ class SessionPastReader:
     @shielded
     def note_ranges(self, moments: Sequence[Moment]) -> None:
         if self._args is not None:
-            self._session.statement.past_ranges = _ranges(self._past, moments, self.times)
+            self._session.statement.past_ranges = _ranges(self._session, self._past, moments, self.times)
 
 
 def dropped_with_policies(session: State) -> Sequence[Table]:
@@ -132,7 +132,7 @@ def cached_plan(session: State, kept: Sequence[CachedPlan], args: Sequence[Store
             if times is not None:
                 session.statement.times = times
                 session.statement.past_states += _states(cached.moments, times)
-                session.statement.past_ranges = _ranges(past, cached.moments, times)
+                session.statement.past_ranges = _ranges(session, past, cached.moments, times)
                 return cached.plan
     return None
 
@@ -142,7 +142,23 @@ def _states(moments: Sequence[Moment], times: Sequence[int | None]) -> list[tupl
     return [(table, us) for moment, us in zip(moments, times, strict=True) if us is not None for table in moment.tables]
 
 
-def _ranges(past: Past, moments: Sequence[Moment], times: Sequence[int | None]) -> tuple[tuple[int, int, int], ...]:
+def _admit(session: State, past: Past, table_id: int, us: int) -> None:
+    """Check that a table's rows of that time are kept.  Those of a dropped table are in no table that could be rewound."""
+    past.check_kept(table_id, us)
+    if session.storage.catalog.table_by_id(table_id) is None:
+        _index(session, past, table_id)
+
+
+def _index(session: State, past: Past, table_id: int) -> None:
+    """Build a table's index of versions now, because the statement may keep writers waiting once it runs."""
+    if session.statement.inline:
+        raise MustMove
+    past.index(table_id, session.watch if session.statement.runs else None)
+
+
+def _ranges(
+    session: State, past: Past, moments: Sequence[Moment], times: Sequence[int | None]
+) -> tuple[tuple[int, int, int], ...]:
     """Return the tables that are read over a range, each with its start and end.  Raise error 1525 if versions would be missing.
 
     ALL stands for the versions that retention has kept."""
@@ -154,6 +170,7 @@ def _ranges(past: Past, moments: Sequence[Moment], times: Sequence[int | None]) 
         for table in moment.ranged:
             if moment.kind == "END" and start is not None and start < (kept_us := past.kept_from(table)):
                 raise error("RANGE_INCOMPLETE", shown(kept_us), "retention has removed the earlier versions")
+            _index(session, past, table)
             found.append((table, start or 0, times[place] or CURRENT))
     return tuple(found)
 
@@ -185,7 +202,7 @@ def resolved_times(session: State, past: Past, moments: Sequence[Moment], args: 
         us = _time(session, moment, args)
         if us is not None:
             for table_id in moment.tables:
-                past.check_kept(table_id, us)
+                _admit(session, past, table_id, us)
         times.append(us)
         if moment.kind != "START" and _reached(session, past, moment, us)[1].version != moment.version:
             return None
@@ -193,13 +210,13 @@ def resolved_times(session: State, past: Past, moments: Sequence[Moment], args: 
 
 
 def _reached(session: State, past: Past, moment: Moment, us: int | None) -> tuple[int, Catalog]:
-    """Resolve a time (see `bind.times.PastReader.resolve`); raise MustMove if row versions are not yet indexed that far."""
+    """Resolve a time (see `bind.times.PastReader.resolve`); raise MustMove on the event loop: reading the past may take long."""
+    if session.statement.inline:
+        raise MustMove
     if us is None or moment.kind != "POINT":
         now = past.now_us()
         us = now if us is None else min(us, now)
     if not past.is_ready(us):
-        if session.statement.inline:
-            raise MustMove
         past.catch_up(us, session.watch.stop_reason if session.statement.runs else lambda: None)
     return us, past.catalog_at(us)
 

@@ -24,12 +24,13 @@ class Watch:
     counts_stats  false if the statistics would reveal rows that the session may not see
     memory_max    max_statement_memory, in bytes; 0 for no limit
     is_used       a statement that has neither waited nor had a time limit has left something to `clear`
+    progress      the state and the percentage that the process list shows during long work
     must_yield    tells whether the running work should stop as if interrupted; the code that sets it handles the error
     """
 
     __slots__ = (
         "_adding", "counts_stats", "deadline_s", "stats", "interrupted", "stop_waiting", "waited", "worked",
-        "_held", "_lists", "_unmeasured", "_used", "memory_max", "must_yield", "is_used",
+        "_held", "_lists", "_unmeasured", "_used", "memory_max", "must_yield", "is_used", "progress",
     )  # fmt: skip
 
     def __init__(self, memory_max: int = 0) -> None:
@@ -40,6 +41,7 @@ class Watch:
         self._used = 0  # process memory at the last measurement; 0: none in this statement
         self.interrupted = self.is_used = False
         self.must_yield: Callable[[], bool] | None = None
+        self.progress: tuple[str, float] | None = None
         self.deadline_s = 0.0  # on time.monotonic(); 0: none
         self.stop_waiting: Callable[[], None] | None = None  # while a lock is waited for
         self.waited: Callable[[float], None] | None = None

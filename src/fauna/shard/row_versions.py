@@ -5,17 +5,26 @@ Times are commit times in microseconds since 1970, UTC. Tables have their physic
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
 from typing import Any, Protocol
 
 from fauna.catalog.sqlite.row_versions import Layout
+from fauna.clock import shown
+from fauna.errors import SqlError, error
 from fauna.shard.interrupt import Watch
 from fauna.sqltypes import Stored
 
+Turn = tuple[int, tuple[Any, ...], int]
+"""A time, a row, and 1 if a version with these values began then or -1 if one ended."""
+
+
+def not_kept(time_us: int, kept_us: int) -> SqlError:
+    return error("WRONG_SYSTEM_TIME", shown(time_us), f"the history of this table is kept only from {shown(kept_us)} UTC")
+
 
 class CatalogVersions(Protocol):
-    """The history of the catalog, from its row versions on the first shard, up to the last indexed block.
+    """The history of the catalog, from its row versions on the first shard, as far as the definitions are known.
 
     Definitions are JSON, in the format of `fauna.catalog.sqlite.store`.
     """
@@ -66,18 +75,7 @@ class Versions(Protocol):
     """The row versions of a shard. Thread-safe."""
 
     def layouts(self, name: str) -> Sequence[Layout]:
-        """Return a table's layouts up to the last indexed block, oldest first."""
-        ...
-
-    def definitions(self, table: str) -> list[str]:
-        """Return the statements that create a layout's version table."""
-        ...
-
-    def have_tables(self, layouts: Sequence[Layout], definitions: Callable[[str], Iterable[str]]) -> None:
-        """Ensure that the version tables of these layouts exist, because queries name them on all shards.
-
-        Those that predate this shard are created empty, from another shard's `definitions`.
-        """
+        """Return a table's layouts as far as the definitions are known, oldest first."""
         ...
 
     def begun(self, name: str, time_us: int) -> Iterator[tuple[Layout, tuple[Any, ...]]]:
@@ -88,13 +86,21 @@ class Versions(Protocol):
         """Return the versions of the row with this key that began under the layout: columns, row_start and row_end."""
         ...
 
+    def turns(self, layout: Layout, keys: Sequence[Mapping[str, Stored]], after_us: int) -> Iterator[Turn]:
+        """Yield the beginnings and ends of versions of the rows with these keys after a time, in a table's latest layout."""
+        ...
+
+    def tables_changed(self, height: int) -> dict[str, set[int]]:
+        """Return the kinds of changes that a block has for each table. Not on a cluster."""
+        ...
+
     def catch_up(self, height: int, *, stop: Callable[[], bool] = lambda: False) -> None:
-        """Index the blocks up to `height`, polling `stop` between blocks."""
+        """Read the definitions up to `height`, polling `stop` between blocks."""
         ...
 
 
 class Past(Protocol):
-    """The extent of a shard's indexed history."""
+    """A shard's history."""
 
     @property
     def versions(self) -> Versions: ...
@@ -105,7 +111,19 @@ class Past(Protocol):
         ...
 
     def know(self, time_us: int, stop: Callable[[], bool] = lambda: False) -> None:
-        """Build all row versions up to `time_us`, unless `stop` returns true. The clock must already have observed that time."""
+        """Read the definitions up to `time_us`, unless `stop` returns true. The clock must already have observed that time."""
+        ...
+
+    def index(self, name: str, watch: Watch | None) -> None:
+        """Bring a table's index of versions up to date. A query does so itself, but may hold locks meanwhile."""
+        ...
+
+    def can_rewind(self, name: str, time_us: int, watch: Watch | None) -> bool:
+        """Return whether the changes after a time tell what a table's rows were, so that `CHANGED_SINCE` can be used."""
+        ...
+
+    def drop_indexes(self, stop: Callable[[], bool] = lambda: False) -> None:
+        """Drop the indexes of versions that the chain can rebuild, and return their space to the file system."""
         ...
 
     @property
@@ -114,7 +132,7 @@ class Past(Protocol):
         ...
 
     def know_at_rest(self, height: int, stop: Callable[[], bool]) -> None:
-        """Index the blocks up to `height` while the shard is idle: stop at a new block, or when `stop` returns true."""
+        """Extend the indexes that queries have used, while the shard is idle: stop at a new block, or if `stop` returns true."""
         ...
 
     def settle(self) -> None:

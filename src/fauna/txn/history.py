@@ -22,6 +22,8 @@ from fauna.clock import HybridClock, shown
 from fauna.errors import SqlError, error
 from fauna.shard.commit_gate import CommitGate
 from fauna.shard.full_disk import means_full
+from fauna.shard.interrupt import Watch
+from fauna.shard.row_versions import not_kept
 from fauna.txn.history_gaps import Gaps
 
 if TYPE_CHECKING:
@@ -134,7 +136,7 @@ class Past:
         return all(shard.past.is_known(time_us) for shard in self._shards())
 
     def catch_up(self, time_us: int, stop_reason: Callable[[], SqlError | None] = lambda: None) -> None:
-        """Bring the row versions up to `time_us`; raise error 1525 like `check`.
+        """Make the history up to `time_us` readable; raise error 1525 like `check`.
 
         This may take long, so `stop_reason` is polled between blocks and its error is raised. The next call continues from
         there.
@@ -234,12 +236,13 @@ class Past:
         return not (found and unbroken and found[-1][2] == CURRENT)
 
     def layouts(self, table_id: int) -> Sequence[Layout]:
-        """Return the layouts that a table has had, oldest first, and ensure that every shard has their version tables."""
-        first, *others = self._shards()
-        layouts = first.past.versions.layouts(f"t{table_id}")
-        for shard in others:
-            shard.past.versions.have_tables(layouts, first.past.versions.definitions)
-        return layouts
+        """Return the layouts that a table has had, oldest first."""
+        return self._shards()[0].past.versions.layouts(f"t{table_id}")
+
+    def index(self, table_id: int, watch: Watch | None) -> None:
+        """Bring a table's index of versions up to date on all shards. This may take long."""
+        for shard in self._shards():
+            shard.past.index(f"t{table_id}", watch)
 
 
 def last_commit_us(shards: Sequence[ChainedShard], time_us: int) -> int:
@@ -252,12 +255,8 @@ def last_commit_us(shards: Sequence[ChainedShard], time_us: int) -> int:
     return found
 
 
-def not_kept(time_us: int, kept_us: int) -> SqlError:
-    return error("WRONG_SYSTEM_TIME", shown(time_us), f"the history of this table is kept only from {shown(kept_us)} UTC")
-
-
 class Indexer:
-    """A thread that indexes blocks into row versions on shards whose history is being read.
+    """A thread that extends the indexes of row versions that queries have used.
 
     It works only while a shard has no writes, because doing both at once with large values doubles the memory needed.
     """
@@ -286,7 +285,7 @@ class Indexer:
                                 "shard %d: cannot update its row versions; run `faunadb verify` for details", shard.number
                             )
                             return
-                        _LOG.warning("the disk is full: the row versions for AS OF queries are not updated until there is space")
+                        _LOG.warning("the disk is full: the indexes of row versions are not updated until there is space")
                         self._stopping.wait(_FULL_REST_S)
                         break
                 seen[shard.number] = height

@@ -77,6 +77,7 @@ def compact(
         for shard in shards:
             freeing.enter_context(shard.freeing())
             shard.empty_wal()
+            shard.past.drop_indexes(stop)
         if retention is not None:
             report("Pruning history", 0.0)
             retention.prune(stop=stop, watch=watch)

@@ -2,6 +2,7 @@
 
     catalog_text.py     expressions with table names in a stored catalog
     virtual_indexes.py  indexes on the results of functions that have been corrected since
+    row_versions.py     a row versions file that has the versions of all tables
     coordinator_file.py a coordinator.db without checksums
     two_phase.py        transactions that shard files of format 2 have as prepared, or only as decided
     definitions.py      the tables that the operator must rebuild; policies.py: the row policies to create again

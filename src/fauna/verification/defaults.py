@@ -11,7 +11,7 @@ import apsw
 from fauna.chain.encoding import encode_row
 from fauna.shard.sqlite.columns import Execute, read_columns, value_before
 from fauna.shard.sqlite.connection import Configure
-from fauna.shard.sqlite.history.version_tables import TABLE_DEFINITION
+from fauna.shard.sqlite.history.layouts import TABLE_DEFINITION
 
 
 def defaults_of(

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 import apsw
 
 from fauna.catalog.sqlite.row_versions import CURRENT
 from fauna.errors import FaunaError
+from fauna.shard.sqlite.chain.blocks import BlockReader
+from fauna.shard.sqlite.history.layouts import subject_of
+from fauna.shard.sqlite.history.reading import changes_of
 from fauna.verification import schema_objects
 from fauna.verification.findings import Stopped
 from fauna.verification.locate import RowLocator
@@ -43,13 +46,17 @@ def check_row_versions(scope: Scope, shard: ShardResults) -> None:
             continue
         height, total, count, wrong = answer
         shard.report.versions += count
+        if height not in shard.chain.states:
+            what = f"the row versions cover {height} blocks, but the chain ends at block {shard.height}"
+            scope.find(number, what, table=scope.names.table(table))
+            continue
         sums = shard.chain.states[height].tables.get(table, NOTHING)
         if wrong:
             scope.find(number, f"{wrong} row versions end before they begin, or have no time", table=scope.names.table(table))
         if not sums.pruned_all and sums.versions != total:
             differ.append(table)
-    if differ:
-        _report_versions(scope, shard, differ)
+    for height in sorted({shard.seen[0].built.get(table, 0) for table in differ}):
+        _report_versions(scope, shard, [table for table in differ if shard.seen[0].built.get(table, 0) == height], height)
     check_pruned(scope, shard)
 
 
@@ -58,45 +65,33 @@ def _check_schema(scope: Scope, shard: ShardResults) -> None:
     if answer is None or isinstance(answer, str):
         scope.find(shard.number, f"the definitions of the row versions cannot be read: {answer}")
         return
-    # The worker that ran the task saw one of these heights.
-    problems: list[str] = []
-    for height in sorted({each.versions[0] for each in shard.seen if each.versions is not None}):
-        problems = _schema_differences(scope, shard, height, answer)
-        if not problems:
-            return
-    for what in problems:
+    for what in _schema_differences(scope, shard, answer):
         scope.find(shard.number, f"row versions: {what}")
 
 
-def _schema_differences(scope: Scope, shard: ShardResults, height: int, answer: Any) -> list[str]:
-    objects, layouts, statements, _, empty = answer
+def _schema_differences(scope: Scope, shard: ShardResults, answer: Any) -> list[str]:
+    height, built, objects, statements, _ = answer
+    if objects is None:
+        return []
+    known = [(name, at, time_us, text) for at, time_us, text in shard.chain.schema if at <= height and (name := subject_of(text))]
     try:
-        known = [(statement, time_us) for at, time_us, statement in shard.chain.schema if at <= height]
-        expected = schema_objects.VersionsFile(known, scope.setup.configure)
+        possible = schema_objects.version_objects(known, built, scope.setup.configure)
     except Stopped:
         raise
     except Exception as problem:  # noqa: BLE001 (a definition that the chain has is not one any more)
         return [f"a DDL statement in the chain cannot be replayed: {problem}"]
-    wanted, found = schema_objects.kept(expected.objects), schema_objects.kept(objects)
-    # A shard that was added later has empty version tables for the layouts before it: see `Versions.have_tables`.
-    names = {each[1] for each in wanted}
-    found -= {each for each in empty if each[1] not in names}
-    problems = [what for _, what in schema_objects.differences(wanted, found)]
-    if list(layouts) != list(expected.layouts):
-        problems.append("fauna_layouts does not match the chain")
-    if list(statements) != list(expected.statements):
-        problems.append("fauna_schema does not match the chain")
-    return problems
+    # A version table is created with its first row, and its absence otherwise shows in the sums.
+    names = {each[:2] for each in objects}
+    wanted = schema_objects.own_objects() | {each for each in possible if each[:2] in names}
+    problems = [what for _, what in schema_objects.differences(wanted, schema_objects.kept(objects))]
+    return [*problems, *(["fauna_schema does not match the chain"] if statements != known else [])]
 
 
 def check_pruned(scope: Scope, shard: ShardResults) -> None:
     """Check tables with pruned changes: their later row versions against the chain, and their rows against the versions."""
-    seen = shard.seen[0].versions
-    assert seen is not None
-    if seen[0] not in shard.chain.states:
-        return
     lost = _lost(scope, shard)
-    for table, sums in shard.chain.states[seen[0]].tables.items():
+    for table, height in sorted(shard.seen[0].built.items()):
+        sums = shard.chain.states[height].tables.get(table, NOTHING) if height in shard.chain.states else NOTHING
         # Pruning stopped in the middle of a block or is still running, so the chain is not complete from any single moment.
         partly = 0 < sums.whole_height <= sums.pruned_height
         if not sums.pruned_all or table in lost or partly or not scope.covers(table):
@@ -121,11 +116,11 @@ def _lost(scope: Scope, shard: ShardResults) -> set[str]:
         return set()
     dropped = schema_objects.dropped(shard.chain.schema)
     tables = shard.chain.states[shard.height].tables
-    for name, until_us in [each for each in shard.versions_objects[3] if scope.covers(str(each[0]))]:
+    for name, until_us in [each for each in shard.versions_objects[-1] if scope.covers(str(each[0]))]:
         if not tables.get(str(name), NOTHING).pruned_all or dropped.get(str(name)) != until_us:
             what = "row versions: the table is listed in fauna_lost, but its history cannot have been lost"
             scope.find(shard.number, what, table=scope.names.table(str(name)))
-    return {str(name) for name, _ in shard.versions_objects[3]}
+    return {str(name) for name, _ in shard.versions_objects[-1]}
 
 
 def _rows_by_versions(scope: Scope, shard: ShardResults, table: str, now: int, known: TableSums) -> None:
@@ -143,33 +138,36 @@ def _rows_by_versions(scope: Scope, shard: ShardResults, table: str, now: int, k
 
 def _report_rows_by_versions(scope: Scope, shard: ShardResults, table: str) -> None:
     connection, versions = scope.own.connections(shard.number)
-    seen = shard.seen[0].versions
-    assert versions is not None and seen is not None
-    names = version_tables(table, shard.seen[0].version_tables)
+    assert versions is not None
+    names, height = version_tables(table, shard.seen[0].version_tables), shard.seen[0].built[table]
+    columns, keys = keys_of(connection, table)
     reported = False
+    changed: set[tuple[Any, ...]] = set()  # the keys of rows that have changed after the versions end
+
+    def unchanged(rows: Iterable[tuple[Any, ...]]) -> Iterator[tuple[Any, ...]]:
+        return (row for row in rows if tuple([row[at] for at in keys]) not in changed)
 
     def known(_: str) -> Iterator[tuple[Any, ...]]:
-        return (row[:-2] for name in names for row in rows_as_stored(versions, name) if row[-1] == CURRENT)
+        return unchanged(row[:-2] for name in names for row in rows_as_stored(versions, name) if row[-1] == CURRENT)
 
-    if seen[0] == scope.own.heights[shard.number]:
-        columns, keys = keys_of(connection, table)
-        narrowing = RowLocator(connection, scope.own.hashes, [table], seen[0])
-        stored = narrowing.rows_beside(known, lambda name: rows_as_stored(connection, name), lambda _: keys)
-        try:
-            for _, difference in stored:
-                report_row(scope, shard, table, columns, keys, difference, "")
-                reported = True
-        except (apsw.Error, FaunaError, TypeError, ValueError) as problem:
-            scope.find(shard.number, f"cannot determine which rows differ: {problem}")
+    try:
+        later = changes_of(BlockReader(connection), (table,), height + 1, scope.own.heights[shard.number], with_before=True)
+        changed.update(tuple([row[at] for at in keys]) for _, part, _ in later for each in part for row in each[3:] if row)
+        narrowing = RowLocator(connection, scope.own.hashes, [table], height)
+        for _, difference in narrowing.rows_beside(
+            known, lambda name: unchanged(rows_as_stored(connection, name)), lambda _: keys
+        ):
+            report_row(scope, shard, table, columns, keys, difference, "")
+            reported = True
+    except (apsw.Error, FaunaError, TypeError, ValueError, IndexError) as problem:
+        scope.find(shard.number, f"cannot determine which rows differ: {problem}")
     if not reported:
         scope.find(shard.number, "the rows do not match their row versions", table=scope.names.table(table))
 
 
-def _report_versions(scope: Scope, shard: ShardResults, tables: list[str]) -> None:
+def _report_versions(scope: Scope, shard: ShardResults, tables: list[str], height: int) -> None:
     connection, versions = scope.own.connections(shard.number)
-    seen = shard.seen[0].versions
-    assert versions is not None and seen is not None
-    height = seen[0]
+    assert versions is not None
     names = [str(row[0]) for row in versions.execute("SELECT name FROM sqlite_schema WHERE type = 'table'")]
 
     def stored(table: str) -> Iterator[tuple[Any, ...]]:

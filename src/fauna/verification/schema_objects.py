@@ -3,22 +3,22 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
+from contextlib import closing
 from typing import Any, Final
 
 import apsw
 
 from fauna.catalog.schema import TEMPORARY_IDS
-from fauna.encryption import keyring
 from fauna.errors import FaunaError
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite.file_format import engine_tables
-from fauna.shard.sqlite.history.versions import Versions
+from fauna.shard.sqlite.history.layouts import Statement, history_of
+from fauna.shard.sqlite.history.versions_file import create_tables
 from fauna.verification.files import register
 
 OBJECTS: Final = "SELECT type, name, tbl_name, sql FROM sqlite_schema"
-LAYOUTS: Final = "SELECT name, columns, names, row_start, row_end FROM fauna_layouts ORDER BY name, row_start"
-STATEMENTS: Final = "SELECT id, statement FROM fauna_schema ORDER BY id"
+STATEMENTS: Final = "SELECT name, height, time_us, statement FROM fauna_schema ORDER BY id"
 LOST: Final = "SELECT name, until_us FROM fauna_lost ORDER BY name"
 _NUMBERED: Final = re.compile(r"[a-z]+(\d+)", re.ASCII)
 _DROPPED: Final = re.compile(r'\s*DROP TABLE (?:IF EXISTS )?"?(\w+)', re.ASCII)
@@ -75,16 +75,24 @@ def dropped(statements: Iterable[tuple[int, int, str]]) -> dict[str, int]:
     return {each[1]: time_us for time_us, each in found if each is not None}
 
 
-class VersionsFile:
-    """The expected schema and metadata of a row versions file after the given DDL statements."""
+def version_objects(statements: Iterable[tuple[str, int, int, str]], tables: Iterable[str], configure: Configure) -> set[Object]:
+    """Return the objects that a row versions file may have for these tables, given the rows of its `fauna_schema`."""
+    by_table: dict[str, list[Statement]] = {name: [] for name in tables}
+    for name, *statement in statements:
+        by_table.get(name, []).append(Statement(*statement))  # type: ignore[arg-type]
+    objects: set[Object] = set()
+    for name, own in by_table.items():
+        history = history_of(name, own, configure)
+        with closing(apsw.Connection(":memory:")) as connection:
+            configure(connection)
+            for sql in [sql for stage in history.stages if stage.layout is not None for sql in history.creations(stage.layout)]:
+                connection.execute(sql)
+            objects.update(connection.execute(OBJECTS))
+    return objects
 
-    def __init__(self, statements: Iterable[tuple[str, int]], configure: Configure) -> None:
-        with keyring.scratch_directory("faunadb-verify-") as scratch:
-            versions = Versions(scratch / "shard.db", lambda: apsw.Connection(":memory:"), configure)
-            try:
-                versions.define(statements)
-                self.objects = set(versions.rows(OBJECTS))
-                self.layouts: Sequence[Object] = versions.rows(LAYOUTS)
-                self.statements: Sequence[Object] = versions.rows(STATEMENTS)
-            finally:
-                versions.close()
+
+def own_objects() -> set[Object]:
+    """Return the objects that every row versions file has."""
+    with closing(apsw.Connection(":memory:")) as connection:
+        create_tables(connection)
+        return set(connection.execute(OBJECTS))

@@ -36,6 +36,7 @@ class ShardResults:
         self.report = ShardReport(number)
         wanted = {*roots_at, self.height}
         self.cuts = wanted | {each.height for each in seen} | {each.versions[0] for each in seen if each.versions is not None}
+        self.cuts |= {height for each in seen for height in each.built.values()}
         self.chain = JoinedChain(self.cuts, wanted)
         self.rows: dict[str, tuple[int, int, int] | str] = {}
         self.versions: dict[str, tuple[int, int, int, int] | str] = {}

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from fauna.shard.sqlite.full_text import is_index
+from fauna.shard.sqlite.history.layouts import table_of
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.verification import schema_objects
 from fauna.verification.scope import Scope
@@ -42,7 +43,7 @@ def tasks(scope: Scope, shard: ShardResults, processes: int) -> Iterator[Task]:
 def _of_row_versions(scope: Scope, shard: ShardResults) -> Iterator[Task]:
     number, known = shard.number, sorted({name for opened in shard.seen for name in opened.version_tables})
     yield "check_structure", (number, True, "")
-    for name in filter(scope.covers, sorted({_versions_of(name) for name in known} - {""})):
+    for name in filter(scope.covers, sorted({name for opened in shard.seen for name in opened.built})):
         of_table = version_tables(name, known)
         yield "scan_versions", (number, name, of_table)
         for each in of_table:
@@ -50,7 +51,7 @@ def _of_row_versions(scope: Scope, shard: ShardResults) -> Iterator[Task]:
     if scope.only is None:
         yield "check_subtrees", (number,)
         for name in known:
-            if not _versions_of(name):
+            if not table_of(name):
                 yield "check_indexes", (number, True, name)
 
 
@@ -78,12 +79,3 @@ def weight(task: Task) -> float:
     if name == "fold_blocks":
         return float(arguments[2] - arguments[1] + 1)
     return float(_RANGE_MIN)
-
-
-def _versions_of(table: str) -> str:
-    """Return the table whose versions are stored in this table of the row versions file, or "" if there is none."""
-    if not table.startswith("h"):
-        return ""
-    if table.startswith("h_"):
-        return table[2:]
-    return f"t{table[1:].split('_')[0]}"

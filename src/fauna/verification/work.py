@@ -28,6 +28,7 @@ from fauna.shard.sqlite.columns import read_columns
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite.history.versions_file import versions_file
 from fauna.shard.statement_thread import leniently
+from fauna.upgrade.row_versions import built_tables, covers_all_tables
 from fauna.verification import indexes, schema_objects
 from fauna.verification.defaults import defaults_of
 from fauna.verification.files import open_to_read
@@ -39,6 +40,7 @@ from fauna.verification.sums import Hashes, P, TableSums, add_kept_versions, add
 _SUBTREE: Final = "SELECT hash FROM fauna_subtrees WHERE level = ?1 AND place = ?2"
 _MESSAGES_MAX: Final = 50
 _TREE: Final = re.compile(r"^Tree (\d+)")  # SQLite names a table or index by its root page
+_BUILT: Final = "SELECT name, height, done FROM fauna_built"
 _OF_VERSIONS: Final = re.compile(r"h(\d+)_\d+", re.ASCII)
 
 
@@ -58,7 +60,8 @@ class ShardView:
 
     problem           why the shard cannot be read at all, or ""
     height            the latest block
-    versions          the height, hash and time that the row versions reach; None if there are none
+    versions          the height, hash and time that the row versions file reaches; None if there are none
+    built             for each table with an index of versions, the block that it covers; 0 while a step is unfinished
     versions_problem  why the row versions cannot be read
     tables            the tables that hold rows
     """
@@ -67,6 +70,7 @@ class ShardView:
     height: int = 0
     versions: tuple[int, bytes, int] | None = None
     versions_problem: str = ""
+    built: dict[str, int] = field(default_factory=dict)
     tables: list[str] = field(default_factory=list)
     version_tables: list[str] = field(default_factory=list)
 
@@ -114,6 +118,7 @@ class Worker:
         self._hashes = Hashes(setup.key, self._defaults)
         self._rows: dict[int, apsw.Connection] = {}
         self._versions: dict[int, apsw.Connection] = {}
+        self._built: dict[int, dict[str, int]] = {}
         self._blocks: dict[int, apsw.Connection] = {}
         self.heights: dict[int, int] = {}
 
@@ -158,6 +163,8 @@ class Worker:
                 indexed: Any = connection.execute("SELECT height, hash, time_us, id FROM fauna_indexed").fetchall()
                 if len(indexed) != 1 or indexed[0][3] != 1:
                     raise ValueError("the file does not record which blocks it covers")
+                built: Any = built_tables(connection) if covers_all_tables(connection) else connection.execute(_BUILT)
+                opened.built = self._built[number] = {str(name): 0 if done else int(height) for name, height, done in built}
                 opened.versions = int(indexed[0][0]), bytes(indexed[0][1]), int(indexed[0][2])
         except (apsw.Error, FaunaError, ValueError, TypeError, IndexError) as problem:
             opened.versions_problem = str(problem) or "the file's metadata is missing"
@@ -254,12 +261,13 @@ class Worker:
             return str(problem)
 
     def scan_versions(self, number: int, table: str, tables: Sequence[str]) -> tuple[int, int, int, int] | str:
-        """Scan a table's row versions in `tables` like `scan_rows`, and also count those with an invalid time span."""
+        """Scan a table's row versions in `tables` like `scan_rows`, and also count those with an invalid time span.
+
+        The height is 0 if the index is unfinished, or has been dropped."""
         total = count = wrong = 0
-        connection = self._versions[number]
+        connection, height = self._versions[number], self._built[number].get(table, 0)
         try:
-            height = int(_one(connection, "SELECT height FROM fauna_indexed"))
-            for each in tables:
+            for each in tables if height else ():
                 columns = stored_columns(connection, each)
                 if columns:
                     sql = f'SELECT {", ".join(columns)} FROM "{each}" NOT INDEXED'
@@ -359,18 +367,17 @@ class Worker:
         except (apsw.Error, FaunaError, ValueError) as problem:
             return str(problem)
 
-    def read_versions_objects(self, number: int) -> tuple[list[schema_objects.Object], ...] | str:
-        """Read sqlite_schema, fauna_layouts, fauna_schema and fauna_lost from the row versions file.
+    def read_versions_objects(self, number: int) -> tuple[Any, ...] | str:
+        """Return the height of the row versions file, its `ShardView.built`, sqlite_schema, fauna_schema and fauna_lost.
 
-        The fifth list has the rows of sqlite_schema that are empty version tables.
+        A file that is yet to be converted has None for the two schemas.
         """
         connection = self._versions[number]
         try:
-            wanted = (schema_objects.OBJECTS, schema_objects.LAYOUTS, schema_objects.STATEMENTS, schema_objects.LOST)
-            objects, *others = (list(connection.execute(sql)) for sql in wanted)
-            tables = [each for each in objects if each[0] == "table" and _OF_VERSIONS.fullmatch(str(each[1]))]
-            empty = [each for each in tables if not _one(connection, f"SELECT EXISTS (SELECT 1 FROM {each[1]!s})")]
-            return objects, *others, empty
+            is_old, wanted = covers_all_tables(connection), (schema_objects.OBJECTS, schema_objects.STATEMENTS)
+            schemas = [None if is_old else list(connection.execute(sql)) for sql in wanted]
+            height = int(_one(connection, "SELECT height FROM fauna_indexed"))
+            return height, self._built[number], *schemas, list(connection.execute(schema_objects.LOST))
         except (apsw.Error, FaunaError, ValueError) as problem:
             return str(problem)
 

@@ -131,7 +131,7 @@ class Database:
                 if layout.row_start <= time_us < layout.row_end:
                     columns = ", ".join(layout.columns)
                     sql = f"SELECT {columns} FROM {layout.table} WHERE row_start <= ?1 AND row_end > ?1"
-                    found = versions.rows(sql, (time_us,))
+                    found = list(versions.select(layout.table, sql, (time_us,)))
                     rows[name] = {row[0]: row for row in found}
                     assert len(rows[name]) == len(found)
         return {table: found for table, found in rows.items() if found}

@@ -45,7 +45,7 @@ def rebuilt(database: Database) -> None:
     shard.past.versions.close()
     for suffix in ("", "-wal", "-shm"):
         Path(f"{shard.past.versions.path}{suffix}").unlink(missing_ok=True)
-    shard.past._versions = Versions(shard.path, lambda: shard._open_reader().connection, shard._configure)
+    shard.past._versions = Versions(shard.path, shard._configure)
     shard.past.know(shard.time_us)
 
 
@@ -84,7 +84,7 @@ def test_versions_that_ended_before_the_limit_are_deleted(database: Database) ->
     limit = database.shard.time_us
     database.run("UPDATE t1 SET c1 = 'd'")
     database.shard.pruning.prune({"t1": limit})
-    database.shard.past.know(database.shard.time_us)
+    database.shard.past.index("t1", None)
     assert database.shard.past.versions.rows("SELECT c1 FROM h1_2 ORDER BY row_start") == [("c",), ("d",)]
     assert database.past(limit) == {"t1": {1: (1, "c")}}
 
@@ -197,7 +197,7 @@ def test_the_kept_past_is_found_again_from_the_rows_that_are_there(tmp_path: Pat
 def test_an_older_file_of_row_versions_is_mended(database: Database) -> None:
     """A file that ends before blocks that have since been pruned is incomplete for that table, so it is rebuilt."""
     database.run("INSERT INTO t1 VALUES (1, 'a'), (2, 'b')")
-    database.shard.past.know(database.shard.time_us)
+    database.shard.past.index("t1", None)
     path = database.shard.past.versions.path
     database.shard.past.versions.close()
     old = path.read_bytes()

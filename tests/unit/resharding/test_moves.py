@@ -59,7 +59,7 @@ def test_a_move_beside_definitions(tmp_path: Path, caplog: pytest.LogCaptureFixt
         assert {row.state for row in db.verify()} == {"ok"}
 
 
-def test_only_empty_version_tables_of_earlier_layouts_are_accepted(tmp_path):
+def test_version_tables_of_layouts_before_the_shard_are_not_accepted(tmp_path):
     """A shard that is added later has no part in the earlier history, and verification accepts that."""
     with database.connect(path=tmp_path, database="shop") as db:
         db.execute("CREATE TABLE t (id INT PRIMARY KEY, a INT)")
@@ -70,7 +70,7 @@ def test_only_empty_version_tables_of_earlier_layouts_are_accepted(tmp_path):
         db.query("SELECT * FROM t FOR SYSTEM_TIME ALL")
         assert {row.state for row in db.verify()} == {"ok"}
     history = apsw.Connection(str(tmp_path / "shard-1.history.db"))
-    history.execute("INSERT INTO h1_2 VALUES (99, 99, 1, 2)")
+    history.execute("CREATE TABLE h1_2 (c0, c1, row_start, row_end); INSERT INTO h1_2 VALUES (99, 99, 1, 2)")
     history.close()
     with database.connect(path=tmp_path, database="shop") as db:
         assert "unexpected table h1_2" in str([tuple(row) for row in db.verify()])

@@ -1,9 +1,9 @@
-"""A test history: real tables of row versions in a file next to each shard, written when the test advances time."""
+"""A test history: real tables of row versions in each shard's file of row versions, written when the test advances time."""
 
 from __future__ import annotations
 
 import time
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any, cast
 
 import apsw
@@ -15,20 +15,11 @@ from fauna.errors import error
 from fauna.execute.engine import configure
 from fauna.session.as_of import microseconds
 from fauna.session.instance.instance import Instance
+from fauna.shard.sqlite.history.layouts import Layout, TableHistory
 from fauna.sql.convert.timestamp import timestamp_to_utc
 from fauna.txn.history_gaps import Gaps
 
 FOREVER = (1 << 63) - 1
-
-
-@dataclass(frozen=True)
-class RecordedLayout:
-    """Implements `catalog.sqlite.row_versions.Layout`."""
-
-    table: str
-    columns: tuple[str, ...]
-    row_start: int
-    row_end: int
 
 
 def us(text: str) -> int:
@@ -60,12 +51,12 @@ class RecordedPast:
         self.gaps = Gaps()
         self.caught_up: list[int] = []
         self._catalogs: list[tuple[int, Catalog]] = []
-        self._layouts: dict[int, list[RecordedLayout]] = {}
+        self._layouts: dict[int, list[Layout]] = {}
         self._files = []
         for shard in node.storage.shards:
-            path = str(shard.image.handle._versions)  # connections attach it when a query needs it
-            self._files.append(apsw.Connection(path))
-            self._files[-1].execute("PRAGMA journal_mode = WAL")
+            versions = shard.past.versions
+            versions.defined.history = lambda name: TableHistory((), tuple(self.layouts(int(name[1:]))), {})
+            self._files.append(apsw.Connection(str(versions.path)))
             configure(self._files[-1])
         node.chain.past = cast(Any, self)
 
@@ -96,15 +87,15 @@ class RecordedPast:
         layouts = self._layouts.setdefault(table.id, [])
         if layouts and layouts[-1].columns == names_of(table):
             return
-        definitions = ", ".join([text for _, text in columns] + ["row_start INTEGER", "row_end INTEGER"])
         key = table.rowid_column.physical if table.rowid_column is not None else ROWID
-        name = f"h{table.id}_{len(columns)}"
-        layouts.append(RecordedLayout(name, names_of(table), now, FOREVER))
+        words = [[*text.split(), "COLLATE", "BINARY"] for _, text in columns]
+        types, collations = tuple(each[1] for each in words), tuple(each[3] for each in words)
+        layouts.append(Layout(table.physical, names_of(table), now, FOREVER, types, collations, (), key, (key,)))
         for file in self._files:
-            file.execute(f"CREATE TABLE {name} ({definitions})")
-            file.execute(f"CREATE INDEX {name}_key ON {name}({key}, row_end)")
+            file.execute(layouts[-1].creation)
+            file.execute("INSERT OR REPLACE INTO fauna_built VALUES (?, ?, 0)", (table.physical, FOREVER))
 
-    def _compare(self, number: int, table_id: int, layout: RecordedLayout, now: int, *, current: bool) -> None:
+    def _compare(self, number: int, table_id: int, layout: Layout, now: int, *, current: bool) -> None:
         file, names = self._files[number], ", ".join(layout.columns)
         name = layout.table
         rows = []
@@ -144,7 +135,7 @@ class RecordedPast:
     def was_database_dropped(self, schema: str, time_us: int) -> bool:
         return any(start > time_us and catalog.database(schema) is None for start, catalog in self._catalogs)
 
-    def layouts(self, table_id: int) -> list[RecordedLayout]:
+    def layouts(self, table_id: int) -> list[Layout]:
         return self._layouts.get(table_id, [])
 
     def kept_from(self, table_id: int) -> int:
@@ -152,6 +143,9 @@ class RecordedPast:
 
     def check_kept(self, table_id: int, time_us: int) -> None:
         """Everything is."""
+
+    def index(self, table_id: int, watch: object) -> None:
+        """The versions are written with the rows."""
 
     def is_ready(self, time_us: int) -> bool:
         return not self.behind

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from fauna.session.session import Session
 from fauna.shard.interrupt import Watch
 from fauna.shard.sqlite.connection import NOWHERE
@@ -23,19 +21,16 @@ def test_the_interrupted_watch_of_an_earlier_statement_leaves_no_transaction_ope
         assert not is_open
 
 
-@pytest.mark.parametrize("has_versions", [False, True])
-def test_the_budget_of_an_earlier_statement_leaves_no_old_snapshot(session: Session, has_versions: bool) -> None:
+def test_the_budget_of_an_earlier_statement_leaves_no_old_snapshot(session: Session) -> None:
     shard = session.storage.shards[0]
     handle = shard.pool.take()
     for _ in range(20_000):
-        handle.has_versions = False
         shard.lasting_reads.see_latest(handle)
         handle.guard.start(None, inline=False)
         handle.execute("SELECT 1 FROM sqlite_schema LIMIT 1").fetchall()
-        handle.guard.checks_left, handle.reads_at, handle.has_versions = 1, NOWHERE, has_versions
+        handle.guard.checks_left, handle.reads_at = 1, NOWHERE
         shard.lasting_reads.see_latest(handle)
         assert not handle.connection.txn_state("main")
-    handle.has_versions = False
     shard.pool.give(handle)
 
 

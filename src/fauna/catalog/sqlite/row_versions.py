@@ -1,8 +1,7 @@
-"""The tables of row versions in a shard's history file, which time travel reads.
+"""The tables of row versions, which time travel reads.
 
 Times are microseconds since 1970 UTC: `row_start` is the commit that created a version, and `row_end` the one that ended it.
-Each shard's history file is attached to its connections as the schema `hist`, and has a table for every layout that one of
-the shard's tables has had.
+SQL reads a virtual table in the schema `hist` for every layout that a table has had.
 """
 
 from __future__ import annotations
@@ -10,7 +9,14 @@ from __future__ import annotations
 from typing import Final, Protocol
 
 SCHEMA: Final = "hist"
-"""The schema name under which the history file is attached."""
+AS_OF: Final = "as_of"
+"""A hidden column: the condition `as_of = t` selects the versions that were valid at t."""
+CHANGED_SINCE: Final = "changed_since"
+"""A hidden column, if `Past.can_rewind`: `changed_since = t` selects by rowid each row that has changed after t, as it was at t.
+
+Its columns are NULL if it did not exist."""
+CHANGED_AT: Final = "changed_at"
+"""Like `CHANGED_SINCE`, for the rows that the commit at t has changed, as they were before it."""
 ROW_START: Final = "row_start"
 ROW_END: Final = "row_end"
 CURRENT: Final = (1 << 63) - 1

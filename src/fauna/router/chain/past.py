@@ -16,7 +16,9 @@ from fauna.cluster.chain.schema import INCOMPLETE_BLOCKS, MOVING_GAP
 from fauna.errors import error, unsupported
 from fauna.router.chain.ledgers import WAIT_S, Stop, never
 from fauna.router.chain.remote_shard import RemoteLayout, RemoteShard
-from fauna.txn.history import Past, ReshardingStep, not_kept
+from fauna.shard.interrupt import Watch
+from fauna.shard.row_versions import not_kept
+from fauna.txn.history import Past, ReshardingStep
 
 _TIMES_CACHED: Final = 256
 _POLL_S: Final = 0.05
@@ -93,6 +95,9 @@ class ClusterPast(Past):
         for layout in layouts:
             merged[layout.table] = merged.get(layout.table, layout)._replace(row_end=layout.row_end)
         return list(merged.values())
+
+    def index(self, table_id: int, watch: Watch | None) -> None:
+        """Do nothing: a ledger indexes a table before it answers."""
 
     def must_have_history(self, table_id: int) -> None:
         ledgers = self.shards()[0].ledgers

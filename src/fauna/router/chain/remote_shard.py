@@ -13,6 +13,7 @@ from fauna.chain.encoding import Change, Header, Malformed, block_hash, decode_c
 from fauna.cluster.peer_client import Unreachable
 from fauna.errors import error
 from fauna.router.chain.ledgers import ShardLedgers
+from fauna.shard.row_versions import Turn
 from fauna.sqltypes import Row, Stored
 from fauna.txn.history_gaps import Gap
 
@@ -203,6 +204,10 @@ class RemoteVersions:
         self.coverage(table_id_of(layout.table), self._ledgers.closed_us)
         times = (ROW_START, ">=", layout.row_start), (ROW_START, "<", layout.row_end)
         return list(self._whole(layout, [*[(name, "=", value) for name, value in key.items()], *times]))
+
+    def turns(self, layout: RemoteLayout, keys: Sequence[Mapping[str, Stored]], after_us: int) -> Iterator[Turn]:
+        for *row, start_us, end_us in (version for key in keys for version in self.of_row(layout, key)):
+            yield from [(us, tuple(row), sign) for us, sign in ((start_us, 1), (end_us, -1)) if after_us < us < CURRENT]
 
     def begun(self, name: str, time_us: int) -> Iterator[tuple[RemoteLayout, Row]]:
         for layout in [each for each in self.layouts(name) if each.row_start == time_us]:

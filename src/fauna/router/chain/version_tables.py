@@ -11,7 +11,7 @@ from weakref import WeakKeyDictionary
 
 import apsw
 
-from fauna.catalog.sqlite.row_versions import ROW_END, ROW_START, SCHEMA
+from fauna.catalog.sqlite.row_versions import AS_OF, ROW_END, ROW_START, SCHEMA
 from fauna.execute.engine import configure
 from fauna.router.chain.past import ClusterPast
 from fauna.router.chain.remote_shard import Condition, table_id_of
@@ -58,7 +58,7 @@ class _Table(RowTable):
 
     def __init__(self, past: ClusterPast, name: str, columns: Sequence[tuple[str, str, str]], running: Callable[[], Any]) -> None:
         self._past, self._name, self._running = past, name, running
-        columns = [*columns, *[(each, "INTEGER", "") for each in _TIMES]]
+        columns = [(AS_OF, "INTEGER", ""), *columns, *[(each, "INTEGER", "") for each in _TIMES]]
         self.names = [each[0] for each in columns]
         self._collations = [each[2] or "BINARY" for each in columns]
         self._declared = {name: f"{name} {kind.replace('ANY', '')} COLLATE {how or 'BINARY'}" for name, kind, how in columns}
@@ -76,9 +76,12 @@ class _Table(RowTable):
                     info.set_aConstraintUsage_argvIndex(number, len(conditions))
         used = info.colUsed
         info.idxStr = json.dumps(
-            [[name for at, name in enumerate(self.names[:-2]) if min(at, _LAST_FLAGGED) in used], conditions]
+            [[name for at, name in enumerate(self.names[1:-2], 1) if min(at, _LAST_FLAGGED) in used], conditions]
         )
-        info.estimatedRows = 10 if any(operator == "=" for _, operator in conditions) else 100_000 // (1 + len(conditions))
+        if 0 in used and (AS_OF, "=") not in conditions:
+            return False
+        is_lookup = any(operator == "=" and name != AS_OF for name, operator in conditions)
+        info.estimatedRows = 10 if is_lookup else 100_000 // (1 + len(conditions))
         info.estimatedCost = info.estimatedRows + 100.0
         return True
 
@@ -126,14 +129,19 @@ class _Cursor(RowCursor):
     def __init__(self, table: _Table) -> None:
         self._table = table
         self._places: dict[str, int] = {}
+        self._time_us: Any = None
 
     def Filter(self, number: int, plan: str, arguments: Sequence[Any]) -> None:
         columns, compared = json.loads(plan)
         self._places = {name: place for place, name in enumerate((*columns, *_TIMES))}
         conditions = [(name, operator, value) for (name, operator), value in zip(compared, arguments, strict=True)]
-        self.start(self._table.rows(plan, columns, conditions))
+        for _, _, self._time_us in [each for each in conditions if each[0] == AS_OF]:
+            conditions += [(ROW_START, "<=", self._time_us), (ROW_END, ">", self._time_us)]
+        self.start(self._table.rows(plan, columns, [each for each in conditions if each[0] != AS_OF]))
 
     def Column(self, position: int) -> Any:
+        if position == 0:
+            return self._time_us
         return self._row[self._places[self._table.names[position]] if position >= 0 else -1]
 
     def Rowid(self) -> Any:

@@ -170,7 +170,7 @@ def history(session: State, args: Args) -> Result:
     access = _HistoryAccess(session)
     secrets = row_history.Secrets(access.reveal, session.instance.secrets.find, access.today)
     zone = session.current_scope().settings.time_zone
-    found = row_history.row_history(chain.shards(), chain.past, schema, name, args[1:], secrets, zone)
+    found = row_history.row_history(chain.shards(), chain.past, schema, name, args[1:], secrets, zone, session.watch)
     versions = _seen(session, found)
     if not versions:
         raise error("NO_SUCH_ROW", f"{schema}.{name}", key_text(args[1:]))

@@ -11,7 +11,8 @@ only if its rows still have the values that it left: otherwise error 1020 names 
 Limits (error 1235): a table whose definition has changed since, or whose rows have moved between shards, and a transaction
 that contains DDL.
 
-    table.py, transaction.py  the two statements; steps.py and constraints.py have what they share
+    table.py, transaction.py  the two statements; steps.py, restoring.py and constraints.py have what they share
+    in_bulk.py                the fast path for a large transaction; repeated.py: one that has been undone already
     preview.py                the result of a dry run
     shard_rows.py             the rows of a cluster's shard
 """

@@ -1,4 +1,4 @@
-"""Detection of a transaction that has been undone already, from the versions of its rows.
+"""Detection of a transaction that has been undone already, from the later changes of its rows.
 
 Equal values do not show it: after the undo, another transaction may have made the same change again.
 """
@@ -6,13 +6,12 @@ Equal values do not show it: after the undo, another transaction may have made t
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna.catalog.schema import Table
 from fauna.catalog.sqlite.columns import ROWID
 from fauna.catalog.sqlite.encrypted_columns import key_columns
-from fauna.catalog.sqlite.row_versions import CURRENT
 from fauna.clock import shown
 from fauna.errors import error
 from fauna.session.flashback.steps import Undo, chained_shards, distinct_shards, history_of
@@ -37,13 +36,13 @@ def must_not_be_undone(session: State, name: str, time_us: int, undone: Sequence
     written = Counter({_row(undo, undo.expected) for undo in undone if undo.expected is not None})
     written.subtract({_row(undo, undo.wanted) for undo in undone if undo.wanted is not None})
     changes = sorted([(row, count > 0) for row, count in written.items() if count], key=repr)
+    compared = dict(changes[:: len(changes) // _COMPARED_MAX + 1])
     reversals: set[int] | None = None
-    for row, is_written in changes[:: len(changes) // _COMPARED_MAX + 1]:
-        periods = _periods(session, tables[row.table_id], row)
-        edges = {end if is_written else start for start, end in periods} - {CURRENT}
-        # A row that only moves to another shard is there before and after.
-        found = {us for us in edges if us > time_us and _holds(periods, us - 1) != _holds(periods, us)}
-        reversals = found if reversals is None else reversals & found
+    for rows in (list(compared)[:1], list(compared)[1:]):  # most often, the first row has no reversal
+        for row, turns in _turns(session, tables, rows, time_us).items():
+            # A row that only moves to another shard ends and begins at the same time.
+            found = {us for us, count in turns.items() if (count < 0 if compared[row] else count > 0)}
+            reversals = found if reversals is None else reversals & found
         if not reversals:
             return
     if reversals and not history_of(session).undone.get(max(reversals)):
@@ -59,17 +58,17 @@ def _key(table: Table) -> list[str]:
     return [column.physical for column in key_columns(table)] or [ROWID]
 
 
-def _periods(session: State, table: Table, row: _Row) -> list[tuple[int, int]]:
-    """Return the start and end of each version that has the row's values."""
-    values, found = dict(row.values), []
-    for number in distinct_shards(session, table):
-        versions = chained_shards(session)[number].past.versions
-        for layout in versions.layouts(table.physical)[-1:]:
-            for *stored, start, end in versions.of_row(layout, {name: values[name] for name in _key(table)}):
-                if values.items() <= dict(zip(layout.columns, stored, strict=True)).items():
-                    found.append((start, end))
+def _turns(session: State, tables: Mapping[int, Table], rows: Sequence[_Row], time_us: int) -> dict[_Row, Counter[int]]:
+    """Return, by row and later commit, how many versions with those values the commit began, less those that it ended."""
+    found = {row: Counter[int]() for row in rows}
+    for table in tables.values():
+        own = [dict(row.values) for row in rows if row.table_id == table.id]
+        keys = list({tuple(key.values()): key for key in [{name: row[name] for name in _key(table)} for row in own]}.values())
+        for number in distinct_shards(session, table) if own else ():
+            versions = chained_shards(session)[number].past.versions
+            for layout in versions.layouts(table.physical)[-1:]:
+                for us, values, sign in versions.turns(layout, keys, time_us):
+                    stored = dict(zip(layout.columns, values, strict=True))
+                    if (turns := found.get(_Row(table.id, tuple([(name, stored[name]) for name in own[0]])))) is not None:
+                        turns[us] += sign
     return found
-
-
-def _holds(periods: Sequence[tuple[int, int]], time_us: int) -> bool:
-    return any(start <= time_us < end for start, end in periods)

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
-from fauna.catalog.schema import Table
+from fauna.catalog.schema import Table, is_reserved
 from fauna.errors import SqlError, unsupported
 from fauna.nodes import immutable
 from fauna.parser import ast
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 CHANGES_MAX: Final = 100_000
+COUNTERS: Final = "auto_increment"
 
 
 @immutable
@@ -144,6 +145,16 @@ def highest_row_id(transaction: Transaction, shard: int, table: Table) -> int:
 def distinct_shards(session: State, table: Table) -> range:
     """Return the shards that together hold each row of the table once."""
     return range(1 if placement_of(table).kind == "BROADCAST" else session.storage.catalog.slots.shards)
+
+
+def table_named(session: State, physical: str) -> Table | None:
+    return session.storage.catalog.table_by_id(int(physical[1:])) if physical[:1] == "t" and physical[1:].isdigit() else None
+
+
+def is_restored(physical: str, table: Table | None) -> bool:
+    """Return whether undoing a transaction restores a table.  Counters, sequences and audit records stay as they are."""
+    is_sequence = physical[:1] == "s" and physical[1:].isdigit()
+    return not (physical == COUNTERS or is_sequence or table is not None and is_reserved(table.schema))
 
 
 def generated_columns(table: Table) -> set[str]:

@@ -8,15 +8,10 @@ from typing import TYPE_CHECKING, Any, cast
 
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.lineage import lineage
-from fauna.catalog.literals import chained
 from fauna.catalog.past_columns import protected_since
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Table, is_reserved
-from fauna.catalog.sqlite.columns import ROWID
-from fauna.catalog.sqlite.dropped_columns import filler_literals, filler_names
-from fauna.catalog.sqlite.encrypted_columns import key_columns
-from fauna.catalog.sqlite.row_versions import ROW_END, Layout
-from fauna.catalog.sqlite.row_versions import SCHEMA as VERSIONS
+from fauna.catalog.sqlite.row_versions import AS_OF, CHANGED_SINCE, ROW_END, Layout
 from fauna.clock import shown
 from fauna.errors import error, unsupported
 from fauna.parser import ast
@@ -26,13 +21,13 @@ from fauna.session.as_of import local_time
 from fauna.session.evaluation import evaluate
 from fauna.session.flashback.constraints import check_constraints
 from fauna.session.flashback.preview import Difference, encoded
+from fauna.session.flashback.restoring import Source, missing, outdated, restored_columns, restoring_sql, row_id_column
 from fauna.session.flashback.steps import (
     advance_counters,
     chained_shards,
     distinct_shards,
     exchange_on_cluster,
     finish,
-    generated_columns,
     history_of,
     lock_tables,
     own_transaction,
@@ -41,7 +36,7 @@ from fauna.session.flashback.steps import (
 from fauna.session.privileges.check import hide_values, must_hold
 from fauna.session.privileges.row_visibility import must_read_past, must_see_all
 from fauna.session.system_time import named_time
-from fauna.shard.shard import Params, Transaction
+from fauna.shard.shard import Transaction
 from fauna.sql.bind.secrets.messages import checks_plaintext
 from fauna.sql.distribute.place import spread_of
 
@@ -91,13 +86,16 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
     layout = _layout(past.layouts(then.id), time_us)
     if session.remote is not None and layout is not None:
         return _table_on_cluster(session, transaction, now, layout, time_us, mode)
-    if layout is not None and then.rowid_column != now.rowid_column:
-        _must_have_been_unique(session, transaction, now, layout, time_us)
-    preview = previewed(mode, _differences(session, transaction, now, layout, time_us) if layout is not None else ())
     changes = 0
-    for shard in range(len(storage.shards)):
-        if layout is not None:
-            changes += transaction.writer(shard).exchange(_restoring_sql(now, layout, time_us), [now.physical])
+    if layout is None:
+        preview = previewed(mode, ())
+    else:
+        source = _source(session, then, now, layout, time_us)
+        if then.rowid_column != now.rowid_column:
+            _must_have_been_unique(session, transaction, now, source)
+        preview = previewed(mode, _differences(session, transaction, now, source))
+        for shard in range(len(storage.shards)):
+            changes += transaction.writer(shard).exchange(restoring_sql(now, source), [now.physical])
     past.check_kept(then.id, time_us)  # again, now that the versions have been read
     check_constraints(session, transaction, [now])
     if preview is None and changes:
@@ -105,10 +103,20 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
     return finish(session, changes, preview)
 
 
-def _must_have_been_unique(session: State, transaction: Transaction, table: Table, layout: Layout, time_us: int) -> None:
+def _source(session: State, then: Table, now: Table, layout: Layout, time_us: int) -> Source:
+    """Choose where the rows come from.  The table must be locked."""
+    past, watch = history_of(session), session.watch
+    past.settle(past.now_us())
+    if then.id == now.id and all(shard.past.can_rewind(now.physical, time_us, watch) for shard in session.storage.shards):
+        return Source(layout, f"v.{CHANGED_SINCE} = {time_us}", is_partial=True)
+    past.index(then.id, watch)
+    return Source(layout, f"v.{AS_OF} = {time_us}", is_partial=False)
+
+
+def _must_have_been_unique(session: State, transaction: Transaction, table: Table, source: Source) -> None:
     """Raise error 1062 if two rows of that time have the same value in today's row id column, by which rows are matched."""
-    versions = f"{VERSIONS}.{layout.table} WHERE row_start <= {time_us} AND row_end > {time_us}"
-    sql = f"SELECT {_matching(table, layout, time_us)[0]} FROM {versions} GROUP BY 1 HAVING count(*) > 1 LIMIT 1"
+    key = row_id_column(table)
+    sql = f"SELECT {key} FROM {source.table} WHERE {source.condition} AND {key} NOT NULL GROUP BY 1 HAVING count(*) > 1 LIMIT 1"
     for shard in distinct_shards(session, table):
         for (value,) in transaction.writer(shard).lookup(sql).fetch(1):
             raise error("DUP_ENTRY", value, "PRIMARY")
@@ -151,28 +159,13 @@ def _layout(layouts: Sequence[Layout], time_us: int) -> Layout | None:
     return next((each for each in layouts if each.row_start <= time_us < each.row_end), None)
 
 
-def _columns(table: Table, layout: Layout) -> tuple[str, ...]:
-    """Return the layout's columns without the dropped ones, which need not be the same as those of today's table."""
-    present = {ROWID, *[column.physical for column in table.columns]}
-    return tuple([name for name in layout.columns if name in present])
-
-
-def _matching(table: Table, layout: Layout, time_us: int) -> tuple[str, str, str]:
-    """Return the row id's column, and the conditions that version `v` is row `t` at that time and that it is unchanged."""
-    key = table.rowid_column.physical if table.rowid_column is not None else "_rowid"
-    valid = f"v.row_start <= {time_us} AND v.row_end > {time_us} AND v.{key} = t.{key}"
-    return key, valid, chained("AND", [f"v.{column} IS t.{column} COLLATE BINARY" for column in _columns(table, layout)])
-
-
-def _differences(session: State, transaction: Transaction, table: Table, layout: Layout, time_us: int) -> Iterator[Difference]:
-    """Yield the rows that `_restoring_sql` changes, in an order that depends only on the data."""
-    versions, name, columns = f"{VERSIONS}.{layout.table}", table.physical, _columns(table, layout)
-    key, valid, same = _matching(table, layout, time_us)
+def _differences(session: State, transaction: Transaction, table: Table, source: Source) -> Iterator[Difference]:
+    """Yield the rows that `restoring_sql` changes, in an order that depends only on the data."""
+    columns, key = restored_columns(table, source.layout), row_id_column(table)
     now, then = (", ".join([f"{alias}.{column}" for column in columns]) for alias in "tv")
     queries = (
-        f"SELECT {now}, {then} FROM {name} AS t LEFT JOIN {versions} AS v ON {valid} WHERE NOT ({same}) ORDER BY t.{key}",
-        f"SELECT {now}, {then} FROM {versions} AS v LEFT JOIN {name} AS t ON t.{key} = v.{key} "
-        f"WHERE v.row_start <= {time_us} AND v.row_end > {time_us} AND t.{key} IS NULL ORDER BY v.{key}",
+        f"SELECT {now}, {then} {outdated(table, source)} ORDER BY t.{key}",
+        f"SELECT {'NULL, ' * len(columns)}{then} {missing(table, source)} ORDER BY v.{key}",
     )
     at = columns.index(key)
     for shard in distinct_shards(session, table):
@@ -186,29 +179,12 @@ def _differences(session: State, transaction: Transaction, table: Table, layout:
                     yield Difference(table, columns, row_id, current, restored, current)
 
 
-def _restoring_sql(table: Table, layout: Layout, time_us: int) -> list[tuple[str, Params]]:
-    """Return the SQL that deletes added or changed rows and then inserts the missing ones."""
-    versions, name = f"{VERSIONS}.{layout.table}", table.physical
-    key, valid, same = _matching(table, layout, time_us)
-    written = [column for column in _columns(table, layout) if column not in generated_columns(table)]
-    columns = ", ".join([*written, *filler_names(table)])
-    given = ", ".join([*[f"v.{column}" for column in written], *filler_literals(table)])
-    return [
-        (f"DELETE FROM {name} AS t WHERE NOT EXISTS (SELECT 1 FROM {versions} AS v WHERE {valid} AND {same})", ()),
-        (
-            f"INSERT INTO {name} ({columns}) SELECT {given} FROM {versions} AS v WHERE v.row_start <= {time_us} "
-            f"AND v.row_end > {time_us} AND NOT EXISTS (SELECT 1 FROM {name} AS t WHERE t.{key} = v.{key})",
-            (),
-        ),
-    ]
-
-
 def _table_on_cluster(
     session: State, transaction: Transaction, table: Table, layout: Layout, time_us: int, mode: ast.FlashbackMode
 ) -> Result:
     from fauna.session.flashback.shard_rows import ShardRows, SpooledChanges  # a standalone server never needs that module
 
-    at, distinct = layout.columns.index(_matching(table, layout, time_us)[0]), distinct_shards(session, table)
+    at, distinct = layout.columns.index(row_id_column(table)), distinct_shards(session, table)
     found: list[tuple[ShardRows, SpooledChanges]] = []
     with ExitStack() as spools:
         for shard in range(1 if placement_of(table).kind == "SINGLE" else session.storage.catalog.slots.shards):

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
-from fauna.catalog.schema import Table, is_reserved
+from fauna.catalog.schema import Table
 from fauna.catalog.sqlite.dropped_columns import filler_names
 from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.catalog.sqlite.row_versions import Layout
@@ -17,11 +17,13 @@ from fauna.errors import error, unsupported
 from fauna.parser import ast
 from fauna.result import Result
 from fauna.session.audit import hooks
+from fauna.session.flashback import in_bulk
 from fauna.session.flashback.constraints import check_constraints
-from fauna.session.flashback.preview import Difference, encoded
+from fauna.session.flashback.preview import Difference, Preview, encoded
 from fauna.session.flashback.repeated import must_not_be_undone
 from fauna.session.flashback.steps import (
     CHANGES_MAX,
+    COUNTERS,
     Undo,
     advance_counters,
     chained_shards,
@@ -31,9 +33,11 @@ from fauna.session.flashback.steps import (
     generated_columns,
     highest_row_id,
     history_of,
+    is_restored,
     lock_tables,
     own_transaction,
     previewed,
+    table_named,
 )
 from fauna.session.privileges.check import hide_values, must_hold
 from fauna.session.privileges.row_visibility import must_see_all
@@ -48,50 +52,75 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _NAMED_MAX: Final = 10
-_SYSTEM_TABLES: Final = frozenset({"auto_increment"})  # counters are not restored
 
 
 def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
     with own_transaction(session, statement.mode) as own:
-        time_us, recorded = _undone(session, statement.name)
-        undone = recorded
-        changed = list({undo.table.id: undo.table for undo in undone}.values())
-        for table in changed:
-            must_hold(session, [RequiredPrivilege(privilege, table.schema, table.name) for privilege in ANY_OF_ROWS])
-        must_see_all(session, changed, "FLASHBACK")
-        if any(map(checks_plaintext, changed)):
-            hide_values(session)
-        if session.instance.audit.rules.on:
-            hooks.writes(session, changed)
-        lock_tables(session, own, changed)
-        if session.remote is not None:
-            undone = _by_key(session, own, undone)
-        else:
-            undone = _combined(_with_current_row_id(own, undo) for undo in undone)
-            undone = list(_with_free_row_ids(session, own, undone))
-        # One copy of a BROADCAST row stands for all, which have different ciphertexts.
-        distinct = [undo for undo in undone if undo.shard in distinct_shards(session, undo.table)]
-        conflicts = [undo for undo in distinct if _row(own, undo) != encoded(undo.expected)]
-        if conflicts and not statement.mode.dry_run:
-            raise error("ROWS_HAVE_CHANGED", statement.name, _named(session, conflicts))
-        if not conflicts:
-            must_not_be_undone(session, statement.name, time_us, recorded)
-        preview = previewed(statement.mode, _differences(session, own, distinct[::-1]))
-        if conflicts:
+        past = history_of(session)
+        past.catch_up(past.now_us())  # learn the current layouts
+        headers = _blocks(chained_shards(session), statement.name, has_one_clock=session.remote is None)
+        is_previewed = statement.mode.dry_run or statement.mode.digest is not None
+        parts = None if is_previewed else in_bulk.parts_of(session, headers)
+        count, preview = None, None
+        if parts is not None:
+            changed = _admitted(session, own, [part.table for part in parts])
+            count = in_bulk.undo(session, own, parts)
+        if count is None:
+            undone = _undone(session, statement.name, headers)
+            if parts is None:
+                changed = _admitted(session, own, [undo.table for undo in undone])
+            count, preview = _row_by_row(session, own, statement, headers, undone)
+        if count is None:
             return finish(session, 0, preview)
-        for rows in dict.fromkeys([undo.remote for undo in undone if undo.remote is not None]):
-            exchange_on_cluster(session, rows, [(undo.expected, undo.wanted) for undo in undone if undo.remote is rows])
-        for shard in sorted({undo.shard for undo in undone if undo.remote is None}):
-            here = [undo for undo in undone if undo.shard == shard]
-            tables = {undo.table.physical for undo in here}
-            own.writer(shard).exchange([*_removals(here), *_insertions(here)], tables)
         check_constraints(session, own, changed)
         if preview is None and session.remote is None:
             advance_counters(session, own, changed)
-    result = finish(session, len(undone), preview)
+    result = finish(session, count, preview)
     if preview is None:
-        history_of(session).undone.put(time_us, True)
+        past.undone.put(max([header.time_us for header in headers]), True)
     return result
+
+
+def _admitted(session: State, own: Transaction, tables: Iterable[Table]) -> list[Table]:
+    """Check the session's privileges on the tables, lock them, and return each once."""
+    changed = list({table.id: table for table in tables}.values())
+    for table in changed:
+        must_hold(session, [RequiredPrivilege(privilege, table.schema, table.name) for privilege in ANY_OF_ROWS])
+    must_see_all(session, changed, "FLASHBACK")
+    if any(map(checks_plaintext, changed)):
+        hide_values(session)
+    if session.instance.audit.rules.on:
+        hooks.writes(session, changed)
+    lock_tables(session, own, changed)
+    return changed
+
+
+def _row_by_row(
+    session: State, own: Transaction, statement: ast.FlashbackTransaction, headers: Sequence[Header], recorded: list[Undo]
+) -> tuple[int | None, Preview | None]:
+    """Restore the rows, and return their number and the preview.  The number is None if a dry run has found conflicts."""
+    if session.remote is not None:
+        undone = _by_key(session, own, recorded)
+    else:
+        undone = _combined(_with_current_row_id(own, undo) for undo in recorded)
+        undone = list(_with_free_row_ids(session, own, undone))
+    # One copy of a BROADCAST row stands for all, which have different ciphertexts.
+    distinct = [undo for undo in undone if undo.shard in distinct_shards(session, undo.table)]
+    conflicts = [undo for undo in distinct if _row(own, undo) != encoded(undo.expected)]
+    if conflicts and not statement.mode.dry_run:
+        raise error("ROWS_HAVE_CHANGED", statement.name, _named(session, conflicts))
+    if not conflicts:
+        must_not_be_undone(session, statement.name, max([header.time_us for header in headers]), recorded)
+    preview = previewed(statement.mode, _differences(session, own, distinct[::-1]))
+    if conflicts:
+        return None, preview
+    for rows in dict.fromkeys([undo.remote for undo in undone if undo.remote is not None]):
+        exchange_on_cluster(session, rows, [(undo.expected, undo.wanted) for undo in undone if undo.remote is rows])
+    for shard in sorted({undo.shard for undo in undone if undo.remote is None}):
+        here = [undo for undo in undone if undo.shard == shard]
+        tables = {undo.table.physical for undo in here}
+        own.writer(shard).exchange([*_removals(here), *_insertions(here)], tables)
+    return len(undone), preview
 
 
 def _with_current_row_id(transaction: Transaction, undo: Undo) -> Undo:
@@ -201,12 +230,10 @@ def _displaced(session: State, transaction: Transaction, undo: Undo, row: Row) -
     return next(filter(None, found), None)
 
 
-def _undone(session: State, name: str) -> tuple[int, list[Undo]]:
-    """Return the time of the commit, and the rows to restore, newest change first."""
+def _undone(session: State, name: str, headers: Sequence[Header]) -> list[Undo]:
+    """Return the rows to restore, newest change first."""
     past = history_of(session)
-    past.catch_up(past.now_us())  # learn the current layouts
     undone: list[Undo] = []
-    headers = _blocks(chained_shards(session), name, has_one_clock=session.remote is None)
     for header in headers:
         if session.remote is not None and header.user == RESHARDING:
             raise unsupported(f"FLASHBACK TRANSACTION '{name}', which moved rows between shards")
@@ -222,7 +249,7 @@ def _undone(session: State, name: str) -> tuple[int, list[Undo]]:
         past.must_be_complete(header.shard, header.time_us)
     for shard in sorted({*headers[0].shards} - {header.shard for header in headers}):  # its part has no block
         past.must_be_complete(shard, headers[0].time_us)
-    return max([header.time_us for header in headers]), undone[::-1]
+    return undone[::-1]
 
 
 def _blocks(shards: Sequence[ChainedShard], name: str, *, has_one_clock: bool = False) -> list[Header]:
@@ -245,16 +272,13 @@ def _blocks_at(shards: Sequence[ChainedShard], time_us: int) -> Iterator[Header]
 
 
 def _undo(session: State, shard: int, change: Change, time_us: int, name: str, known: dict[int, Sequence[Layout]]) -> Undo | None:
-    if change.table in _SYSTEM_TABLES:
+    if change.table == COUNTERS:
         return None
-    catalog = session.storage.catalog
-    table = catalog.table_by_id(int(change.table[1:])) if change.table[:1] == "t" and change.table[1:].isdigit() else None
+    table = table_named(session, change.table)
     if change.kind not in (INSERT, UPDATE, DELETE):
         raise unsupported(f"FLASHBACK TRANSACTION '{name}', which changed definitions (DDL) or has been pruned from the history")
-    if change.table[:1] == "s" and change.table[1:].isdigit():
-        return None  # sequences are not restored
-    if table is not None and is_reserved(table.schema):
-        return None  # audit records stay
+    if not is_restored(change.table, table):
+        return None
     if table is not None and table.id not in known:
         known[table.id] = chained_shards(session)[shard if session.remote is not None else 0].past.versions.layouts(
             table.physical

@@ -177,7 +177,7 @@ class Sessions:
                 progress=percent,
             )
             for s in list(self._by_id.values())
-            for stage, percent in [self.progress.get(s.client.connection_id, ("", 0.0))]
+            for stage, percent in [s.watch.progress or self.progress.get(s.client.connection_id, ("", 0.0))]
         ]
 
     def close(self) -> None:

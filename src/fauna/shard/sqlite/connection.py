@@ -9,7 +9,6 @@ from enum import IntEnum
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
-from urllib.parse import quote
 
 import apsw
 
@@ -33,6 +32,7 @@ if TYPE_CHECKING:
     from fauna.native.library import ReadTransaction
 
 Configure = Callable[[apsw.Connection], None]
+Declare = Callable[["Handle", str], bool]
 
 NOWHERE: Final = -1
 
@@ -203,37 +203,24 @@ class Handle:
     read_transaction  used by `read_transactions.py`, which also explains `reads_at`
     """
 
-    __slots__ = (
-        "_versions", "cache", "connection", "cursor", "execute", "guard", "has_versions", "in_c", "read_transaction", "reads_at",
-    )  # fmt: skip
+    __slots__ = ("_declare", "cache", "connection", "cursor", "execute", "guard", "in_c", "read_transaction", "reads_at")
 
-    def __init__(self, connection: apsw.Connection, guard: Guard, versions: Path | None = None, cache_kib: int = 0) -> None:
-        """Wrap a connection. `versions` is the row versions file, which a statement may need."""
+    def __init__(self, connection: apsw.Connection, guard: Guard, declare: Declare | None = None, cache_kib: int = 0) -> None:
+        """Wrap a connection. `declare` creates a table of row versions on it, and returns whether there is one of that name."""
         self.connection = connection
         self.guard = guard
         self.cache = PageCache(connection, cache_kib)
         self.in_c: Any = None
         self.read_transaction: ReadTransaction | None = None
         self.reads_at = NOWHERE
-        self._versions = versions
-        self.has_versions = False  # that file is attached
+        self._declare = declare
         self.cursor = connection.cursor()
         self.execute = self.cursor.execute
 
-    def attach_versions(self, failed: apsw.Error) -> bool:
-        """Attach the row versions file if its absence caused this error. Return whether the statement should be retried.
-
-        The file is attached lazily because BEGIN and COMMIT visit every attached file.
-        """
-        if self.has_versions or self._versions is None or f"no such table: {SCHEMA}." not in str(failed):
-            return False
-        if not self._versions.exists():
-            return False
-        self.end_reading()
-        name = quote(str(self._versions))
-        self.connection.cursor().execute(f"ATTACH 'file:{name}?mode=ro' AS {SCHEMA}")
-        self.has_versions, self.reads_at = True, NOWHERE
-        return True
+    def declare_versions(self, failed: apsw.Error) -> bool:
+        """Create the table of row versions whose absence caused this error. Return whether the statement should be retried."""
+        _, is_missing, name = str(failed).partition(f"no such table: {SCHEMA}.")
+        return bool(is_missing) and self._declare is not None and self._declare(self, name)
 
     def end_reading(self) -> None:
         """End the transaction that `ReadTransactions` has left open."""
@@ -250,11 +237,6 @@ class Handle:
             if time.monotonic() > until_s:
                 raise error("UNKNOWN_ERROR", "a read connection cannot end its transaction")
             time.sleep(0)  # the checkpointer is ending it
-
-    def detach_versions(self) -> None:
-        """Detach the row versions file. No transaction may be open."""
-        self.connection.cursor().execute(f"DETACH {SCHEMA}")
-        self.has_versions = False
 
     def set_cache(self, kib: int) -> None:
         """Set the size of the page cache."""
@@ -284,12 +266,12 @@ class Handle:
 
 
 def open_connection(
-    path: Path, configure: Configure, settings: EngineSettings, *, writer: bool, busy: bool = False, versions: Path | None = None,
-    is_view: bool = False,
+    path: Path, configure: Configure, settings: EngineSettings, *, writer: bool, busy: bool = False,
+    declare: Declare | None = None, is_view: bool = False,
 ) -> Handle:  # fmt: skip
     """Open a connection with the standard settings: WAL, no sync at commit, no automatic checkpoint.
 
-    A `busy` connection serves many sessions, so it caches more statements and pages. For `versions`, see Handle. A `writer`
+    A `busy` connection serves many sessions, so it caches more statements and pages. For `declare`, see Handle. A `writer`
     that `is_view` is a private view.
     """
     flags = apsw.SQLITE_OPEN_READWRITE | (apsw.SQLITE_OPEN_CREATE if writer else 0)
@@ -320,7 +302,7 @@ def open_connection(
         if not writer:
             connection.execute("PRAGMA query_only = ON")
         report_all_stats(connection, guard.worked)
-        handle = Handle(connection, guard, versions, cache_kib)
+        handle = Handle(connection, guard, declare, cache_kib)
         library = native.library(connection)
         if writer:
             connection.execute("PRAGMA schema_version").fetchall()  # it opens the log

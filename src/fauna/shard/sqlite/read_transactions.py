@@ -37,7 +37,7 @@ class ReadTransactions:
             return
         # The previous statement's limits must not interrupt COMMIT or BEGIN.
         handle.guard.watch, handle.guard.checks_left = None, 0
-        if not handle.has_versions and handle.read_transaction.begin() and not handle.connection.txn_state("main"):
+        if handle.read_transaction.begin() and not handle.connection.txn_state("main"):
             handle.reads_at = position
         else:
             handle.drop_snapshot()

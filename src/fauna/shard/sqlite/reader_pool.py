@@ -143,7 +143,7 @@ def run_inline(handle: Handle, sql: str, params: Params, rows_max: int, in_c: bo
     except apsw.Error as raised:
         if handle.guard.inline and isinstance(raised, apsw.TooBigError):
             raise MustMove from None
-        if handle.attach_versions(raised):
+        if handle.declare_versions(raised):
             return run_inline(handle, sql, params, rows_max)
         raise translate(raised) from None
     if len(rows) > rows_max:
@@ -171,7 +171,7 @@ def run_streamed(handle: Handle, sql: str, params: Params, prefetch_rows: int, f
             wanted += _more_rows(rows, prefetch_rows + 1)
             rows += islice(cursor, wanted - len(rows))
     except apsw.Error as raised:
-        if handle.attach_versions(raised):
+        if handle.declare_versions(raised):
             return run_streamed(handle, sql, params, prefetch_rows, finish)
         raise translate(raised) from None
     if len(rows) < wanted:

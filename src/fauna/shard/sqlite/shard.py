@@ -133,6 +133,7 @@ class SqliteShard:
         self._offloaded_count = 0
         self._file_is_current = native.generation()
         self._caches = PageCaches()
+        self.past = ShardHistory(self, self._open_versions, is_there=versions_file(self.path).exists())
         writer = self._open_writer(self.path)
         self._caches.add(writer.cache)
         self._owns_engine = engine is None
@@ -144,7 +145,6 @@ class SqliteShard:
         sealer = Sealer(writer, number, engine.clock, self.settings, self._read_committed) if self.settings.chain else None
         self.rewriting = Rewriting(self)
         self.file = ShardFile(self, writer, self._checkpointer, sealer)
-        self.past = ShardHistory(self, self._open_versions, is_there=versions_file(self.path).exists())
         self.pool = ReaderPool(self._open_reader, self.settings)
         self._reader_threads = ReaderThreads(
             partial(self._open_for_thread, callbacks.collate), self.file.generation, self.settings
@@ -512,12 +512,12 @@ class SqliteShard:
 
         if self._closed:
             raise error("UNKNOWN_ERROR", "the shard is closed")
-        return Versions(self.path, lambda: self._open_reader().connection, self._configure)
+        return Versions(self.path, self._configure)
 
     def _open_reader(self, *, is_view: bool = False, busy: bool = False) -> Handle:
         try:
             handle = open_connection(
-                self.path, self._configure, self.settings, writer=is_view, busy=busy, versions=versions_file(self.path),
+                self.path, self._configure, self.settings, writer=is_view, busy=busy, declare=self.past.declare,
                 is_view=is_view,
             )  # fmt: skip
         except apsw.Error as raised:
@@ -536,8 +536,7 @@ class SqliteShard:
     def _open_writer(self, path: Path) -> Handle:
         """Open the first connection, which recovers the log after a crash and checks that the file is usable."""
         try:
-            versions = versions_file(path)
-            handle = open_connection(path, self._configure, self.settings, writer=True, busy=True, versions=versions)
+            handle = open_connection(path, self._configure, self.settings, writer=True, busy=True, declare=self.past.declare)
         except apsw.Error as raised:
             raise _cannot_start(path, raised) from None
         try:

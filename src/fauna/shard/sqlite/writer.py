@@ -262,8 +262,6 @@ class ShardFile:
             stream.detach(0)
         if self._connection.in_transaction:
             self._run("ROLLBACK")
-        if self.handle.has_versions:
-            self.handle.detach_versions()
         if self.handle.cache.kib != self._cache_kib:
             self.handle.set_cache(self._cache_kib)
 
@@ -356,7 +354,7 @@ class ShardFile:
                 self._roll_back()  # SQLite has done so, unless the interrupt came after the last step
             if not isinstance(failed, apsw.Error):
                 raise
-            if handle.attach_versions(failed):
+            if handle.declare_versions(failed):
                 return self.write(sql, params, watch)
             raise translate(failed) from None
         finally:

@@ -488,8 +488,8 @@ def test_history_that_is_behind_is_waited_for_in_a_worker_thread(past: Past) -> 
             past.session.execute(text, inline=True)
         assert past.ask(text) == [(10,)]
         assert past.history.caught_up[-1] == us("11:30:00")
-        result = past.session.execute(text, inline=True)
-        assert list(result.rows) == [(10,)]  # type: ignore[union-attr]
+        with pytest.raises(MustMove):  # undoing later changes may take long too
+            past.session.execute(text, inline=True)
 
 
 def test_without_history_there_is_no_time_travel(past: Past) -> None:

@@ -99,7 +99,8 @@ class Pruning:
             if heights:
                 last = max(heights.values())
                 # Row versions are built from blocks, so index these while they are still complete.
-                self._shard.past.versions.catch_up(last, stop=stop)
+                for name, height in heights.items():
+                    self._shard.past.versions.prepare_pruning(name, height, limits[name], stop)
                 at = min(self.looked(name) for name in heights) + 1
                 part, wanted = 0, {name: range(self.looked(name) + 1, height + 1) for name, height in heights.items()}
                 while at <= last and not stop():

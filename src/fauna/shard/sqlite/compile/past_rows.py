@@ -8,11 +8,11 @@ from typing import Final
 from fauna.catalog.literals import sqlite_literal
 from fauna.catalog.schema import Column
 from fauna.catalog.sqlite.columns import collate_clause
-from fauna.catalog.sqlite.row_versions import ROW_END, ROW_START, SCHEMA
+from fauna.catalog.sqlite.row_versions import AS_OF, ROW_END, ROW_START, SCHEMA
 from fauna.ir.expressions import ColumnRef, Const, PastRows, PastVersions, SessionValue, TableSource, Typed
 
 _VALID: Final = {
-    "AS OF": f" WHERE {ROW_START} <= {{0}} AND {ROW_END} > {{0}}",
+    "AS OF": f" WHERE {AS_OF} = {{0}}",
     "BETWEEN": f" WHERE {ROW_START} <= {{1}} AND {ROW_END} > {{0}} AND {{0}} <= {{1}}",
     "FROM": f" WHERE {ROW_START} < {{1}} AND {ROW_END} > {{0}} AND {{0}} < {{1}}",
     "ALL": "",

@@ -46,7 +46,7 @@ class CatalogVersions:
 
     @property
     def count(self) -> int:
-        return self._versions.catalogs
+        return self._versions.defined.catalogs
 
     def starts(self) -> list[int]:
         return [int(row[0]) for row in self._versions.rows(_STARTS)]

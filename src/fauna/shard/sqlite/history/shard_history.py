@@ -1,4 +1,4 @@
-"""A shard's history: row versions, which are built from its blocks on demand."""
+"""A shard's history: implements `fauna.shard.row_versions.Past`. Nothing is opened or imported before the first query."""
 
 from __future__ import annotations
 
@@ -6,7 +6,11 @@ import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
+from fauna import native
+
 if TYPE_CHECKING:
+    from fauna.shard.interrupt import Watch
+    from fauna.shard.sqlite.connection import Handle
     from fauna.shard.sqlite.history.catalog_versions import CatalogVersions
     from fauna.shard.sqlite.history.versions import Versions
     from fauna.shard.sqlite.parts import ShardParts
@@ -38,26 +42,58 @@ class ShardHistory:
 
     def is_known(self, time_us: int) -> bool:
         """Return whether `know` has nothing to do. The clock must already have observed `time_us`."""
-        versions, file = self.versions, self._shard.file
-        if time_us <= versions.time_us:
+        defined, file = self.versions.defined, self._shard.file
+        if time_us <= defined.time_us:
             return True
         # In this order, so that a commit that moves on between two checks is seen by one of them.
-        return self._shard.engine.is_settled and not (file.backlog or file.showing.locked()) and versions.height == file.height
+        return self._shard.engine.is_settled and not (file.backlog or file.showing.locked()) and defined.height == file.height
 
     def know(self, time_us: int, stop: Callable[[], bool] = lambda: False) -> None:
-        """Build all row versions up to `time_us`, unless `stop` returns true. The clock must already have observed that time."""
+        """Read the definitions up to `time_us`, unless `stop` returns true. The clock must already have observed that time."""
         self.settle()
-        if self.versions.height != self._shard.height:
-            self.versions.catch_up_to(time_us, stop)
+        if time_us > self.versions.defined.time_us:
+            self.versions.catch_up(self._shard.height, stop=stop)
+
+    def index(self, name: str, watch: Watch | None) -> None:
+        """Bring a table's index of versions up to date."""
+        from fauna.shard.sqlite.history.reading import INDEXING, watched
+
+        with watched(watch, INDEXING) as pace:
+            self.versions.build(name, pace=pace)
+
+    def can_rewind(self, name: str, time_us: int, watch: Watch | None) -> bool:
+        """Return whether the changes after a time tell what a table's rows were, and collect them for the next queries."""
+        from fauna.shard.sqlite.history.reading import UNDOING, watched
+        from fauna.shard.sqlite.history.rewinding import can_rewind
+
+        layout = self.versions.defined.history(name).layout_at(time_us)
+        with watched(watch, UNDOING) as pace:
+            return layout is not None and can_rewind(self.versions.chain, layout, self.versions.height_at(time_us), pace)
+
+    def declare(self, handle: Handle, table: str) -> bool:
+        """Create the virtual table for a version table on a connection. Return False if there is no such table."""
+        from fauna.shard.sqlite.history.virtual_tables import VersionTable
+
+        # Queries name a layout on all shards, even those that were added after it had ended.
+        layout = self._shard.engine.shards[0].past.versions.layout_named(table) or self.versions.layout_named(table)
+        if layout is not None:
+            guard, library = handle.guard, native.library(handle.connection)
+            library.create_forwarding_table(handle.connection, table, VersionTable(self.versions, layout, lambda: guard.watch))
+        return layout is not None
+
+    def drop_indexes(self, stop: Callable[[], bool] = lambda: False) -> None:
+        """Drop the indexes of versions that the chain can rebuild, and return their space to the file system."""
+        if self.is_asked:
+            self.versions.drop_indexes(stop)
 
     @property
     def is_asked(self) -> bool:
-        """Return whether the history has ever been queried. Until then no row versions are built."""
+        """Return whether the history has ever been queried."""
         return self._exists or self._versions is not None
 
     def know_at_rest(self, height: int, stop: Callable[[], bool]) -> None:
-        """Index the blocks up to `height` while the shard is idle: stop at a new block, or when `stop` returns true."""
-        self.versions.catch_up(height, stop=lambda: self._shard.height != height or stop())
+        """Extend the indexes that queries have used, while the shard is idle: stop at a new block, or if `stop` returns true."""
+        self.versions.keep_up(height, lambda: self._shard.height != height or stop())
 
     def settle(self) -> None:
         """Wait until every commit that already has its timestamp is in the file."""

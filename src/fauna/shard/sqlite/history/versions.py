@@ -1,338 +1,410 @@
-"""Row versions for time-travel queries, derived from the chain and stored in a file beside the shard's.
+"""Indexes of versions: for each table that needs one, every version of its rows with the times between which it was valid.
 
-    h<id>_<k>   the row versions of t<id> while it had k stored columns: those columns, row_start, row_end
-    h_<name>    the same for one of the engine's own tables
-    fauna_layouts(name, columns, names, row_start, row_end)   the version tables and their periods
-    fauna_schema(statement)                                   the DDL statements so far
-    fauna_indexed(height, hash, time_us)                      the last indexed block
-    fauna_subtrees(level, place, hash)                        cached subtrees of the Merkle tree over the blocks
-    fauna_lost(name, until_us)                                dropped tables whose history expired or could not be rebuilt
-
-A version is valid from row_start, the time of the commit that made it, until just before row_end, which is `CURRENT` if it
-has not ended.
-
-The file is rebuilt from the chain if it is lost or belongs to another chain. If a table's changes were pruned
-(chain/pruning.py), its versions begin with its state after the last pruned change, which is found by undoing all later
-changes to the current rows. If the table has been dropped since, its history up to then is lost, as `lost_until` reports.
-
-Blocks are indexed when a query needs them and while the shard is idle. Commits never wait for that.
+An index is built from the chain when a query needs it, in short transactions that a later query continues. Commits never wait
+for that. If a table's changes were pruned, its versions begin with its state after the last pruned change, which is found by
+undoing all later changes. That needs the present rows, so pruning builds the index first: it outlasts a DROP.
 """
 
 from __future__ import annotations
 
+import logging
+import shutil
 import threading
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager, suppress
+from operator import itemgetter
 from pathlib import Path
 from typing import Any, Final
 
 import apsw
 
+from fauna import native
+from fauna.bounded_cache import BoundedCache
 from fauna.catalog.sqlite.row_versions import CURRENT, Layout
-from fauna.chain.encoding import (
-    DELETE,
-    INSERT,
-    PRUNED,
-    RESET,
-    REWRITE,
-    SCHEMA,
-    UPDATE,
-    Change,
-    Header,
-    Malformed,
-    block_hash,
-    decode_change,
-)
-from fauna.chain.packing import IN_PARTS
-from fauna.shard.sqlite.chain.blocks import Block, BlockReader, rest_after
+from fauna.chain.encoding import PRUNED, Header, Malformed
+from fauna.errors import FaunaError, error
+from fauna.shard.full_disk import means_full
+from fauna.shard.row_versions import Turn
 from fauna.shard.sqlite.connection import LARGE_BYTES, Configure
-from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.history.rows_as_of import rows_before_changes, touch_rows
-from fauna.shard.sqlite.history.version_tables import VersionTables
-from fauna.shard.sqlite.history.versions_file import CREATE, open_versions, versions_file
-from fauna.shard.sqlite_files import engine_transaction
+from fauna.shard.sqlite.history import layouts
+from fauna.shard.sqlite.history.definitions import CATALOG, ENGINE, SET_BUILT, Definitions
+from fauna.shard.sqlite.history.reading import (
+    DecodedChange,
+    Pace,
+    Reader,
+    Readers,
+    Stopped,
+    changes_of,
+    holding,
+    malformed,
+    translated,
+    unpaced,
+    until,
+)
+from fauna.shard.sqlite.history.rewinding import CannotRewind, Rewound
+from fauna.shard.sqlite.history.version_writer import VersionWriter
+from fauna.shard.sqlite.history.versions_file import VersionsFile, versions_file
 from fauna.sqltypes import Stored
 
-_CATALOG: Final = "catalog_meta"
+LATEST: Final = (1 << 63) - 1
+_LOG: Final = logging.getLogger(__name__)
 _CHANGES_AT_ONCE: Final = 5_000
-_READ_AT_ONCE: Final = 1_000
+_BYTES_AT_ONCE: Final = 8 << 20
 _FORGOTTEN_AT_ONCE: Final = 10_000
-_LATEST: Final = (1 << 63) - 1
-_LAST_PRUNED: Final = "SELECT height FROM fauna_pruned WHERE name = ?1"
+_TIMES_CACHED: Final = 256
+_RESERVED_BYTES: Final = 64 << 20  # of the disk, which an index leaves to commits
+
+_Part = tuple[Header, list[DecodedChange], int]
 
 
 class Versions:
-    """The row versions of one shard. Thread-safe; one thread works at a time."""
+    """The row versions of one shard. Thread-safe; one thread works on a table at a time.
 
-    def __init__(self, shard_file: Path, open_blocks: Callable[[], apsw.Connection], configure: Configure) -> None:
-        """Open the row versions. `configure` registers the functions and collations that definitions use.
+    chain  connections to the shard's file
+    asked  the tables whose indexes queries have read since the shard was opened
+    """
 
-        `open_blocks` is called on first need, and returns a connection to the shard's file that this object then owns.
-        """
+    def __init__(self, shard_file: Path, configure: Configure) -> None:
+        """Open the row versions. `configure` registers the functions and collations that definitions use."""
         self.path = versions_file(shard_file)
-        self._open_blocks = open_blocks
-        self._lock = threading.Lock()
-        self._blocks: BlockReader | None = None
-        self._blocks_connection: apsw.Connection | None = None
-        self._lost: dict[str, int] = {}
-        self._connection = open_versions(self.path, configure)
-        self._execute = self._connection.cursor().execute
-        self._tables = VersionTables(self._connection, configure)
-        self.height, self.time_us = 0, 0
-        self.catalogs = 0
-        """A counter that increases with each block that changes the catalog."""
-        self._read_place()
+        self.file = VersionsFile(self.path, configure)
+        self.chain = Readers(shard_file, configure)
+        self.asked: set[str] = set()
+        self._kept_up_to = 0
+        self._heights: BoundedCache[int, int] = BoundedCache(_TIMES_CACHED)
+        self._locks: dict[str, threading.Lock] = {}
+        try:
+            self.defined = Definitions(self.file, self.chain, configure)
+        except BaseException:
+            self.close()
+            raise
+
+    def close(self) -> None:
+        self.file.close()
+        self.chain.close()
+
+    # -- definitions
+
+    def catch_up(self, height: int, *, stop: Callable[[], bool] = lambda: False) -> None:
+        """Read the definitions up to `height`, polling `stop` between blocks."""
+        with suppress(Stopped):
+            self.defined.catch_up(height, until(stop))
+
+    def layouts(self, name: str) -> Sequence[layouts.Layout]:
+        """Return a table's layouts as far as the definitions are known, oldest first."""
+        return self.defined.history(name).layouts
+
+    def layout_named(self, version_table: str) -> layouts.Layout | None:
+        return next((each for each in self.layouts(layouts.table_of(version_table)) if each.table == version_table), None)
+
+    def lost_until(self, name: str) -> int:
+        """Return the time before which the table's history expired or cannot be rebuilt, or 0 if none is lost."""
+        return self.defined.lost.get(name, 0)
+
+    def height_at(self, time_us: int) -> int:
+        """Return the last block at or before a time, up to which all commits must be in the shard's file."""
+        if (height := self._heights.get(time_us)) is None:
+            with self.chain.reading() as reader:
+                height = self._heights.put(time_us, reader.blocks.height_at(time_us))
+        return height
+
+    def kept_from(self, name: str) -> int:
+        with self.chain.reading() as reader:
+            return max(reader.pruned(name)[1], self.lost_until(name))
 
     # -- queries
 
-    def layouts(self, name: str) -> Sequence[Layout]:
-        """Return a table's layouts up to the last indexed block, oldest first."""
-        with self._lock:
-            return tuple(self._tables.layouts.get(name, ()))
+    def rows(self, sql: str, params: Sequence[Stored] = ()) -> list[tuple[Any, ...]]:
+        """Run a query on the file as it is."""
+        return self.file.rows(sql, *params)
 
-    def definitions(self, table: str) -> list[str]:
-        """Return the statements that create a version table."""
-        found = self.rows("SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ?", (table,))
-        return [str(statement) for (statement,) in found]
+    def covers(self, name: str, height: int) -> bool:
+        return self.defined.built(name)[0] >= height
 
-    def have_tables(self, layouts: Sequence[Layout], definitions: Callable[[str], Iterable[str]]) -> None:
-        """Ensure that the version tables of these layouts exist, because queries name them on all shards.
+    def snapshot(self, name: str, height: int = LATEST, pace: Pace = unpaced) -> Reader:
+        """Take a reader of the file, in a snapshot in which a table's index covers a block. The index is built if necessary."""
+        with self.chain.reading() as chain:
+            height = min(height, chain.height())
+        while True:
+            reader = self.file.readers.take()
+            try:
+                reader.connection.execute("BEGIN")
+                if reader.rows("SELECT 1 FROM fauna_built WHERE name = ? AND height >= ?", name, height) or not height:
+                    self.asked.add(name)
+                    return reader
+            except BaseException:
+                self.file.readers.give(reader, is_reusable=False)
+                raise
+            self.file.readers.give(reader)
+            self.build(name, height, pace)
 
-        Those that predate this shard are created empty, from another shard's `definitions`.
-        """
-        wanted = [layout.table for layout in layouts]
-        with self._lock:
-            missing = [table for table in wanted if not self._connection.table_exists("main", table)]
-        for table in missing:
-            found = definitions(table)
-            with self._lock:
-                for statement in found:
-                    self._connection.execute(statement.replace("CREATE TABLE", "CREATE TABLE IF NOT EXISTS", 1))
+    def select(self, table: str, sql: str, params: Sequence[Stored], pace: Pace = unpaced) -> Generator[tuple[Any, ...]]:
+        """Yield the rows of a query on a version table, which is brought up to date first."""
+        with translated():
+            reader = self.snapshot(layouts.table_of(table), pace=pace)
+            cursor = reader.connection.cursor()
+            try:
+                if reader.connection.table_exists("main", table):
+                    yield from cursor.execute(sql, tuple(params))
+            finally:
+                cursor.close(True)
+                self.file.readers.give(reader)
 
     def of_row(self, layout: Layout, key: Mapping[str, Stored]) -> list[tuple[Any, ...]]:
         """Return the versions of the row with this key that began under the layout: columns, row_start and row_end."""
-        columns = ", ".join([f'"{name}"' for name in layout.columns])
-        conditions = " AND ".join([f'"{name}" = ?' for name in key])
-        sql = f"SELECT {columns}, row_start, row_end FROM {layout.table} WHERE {conditions} AND row_start >= ?"
-        sql += " AND row_start < ?"
-        return self.rows(sql, [*key.values(), layout.row_start, layout.row_end])
+        conditions = " AND ".join([*[f'"{name}" = ?' for name in key], "row_start >= ?", "row_start < ?"])
+        params = [*key.values(), layout.row_start, layout.row_end]
+        return list(self.select(layout.table, f"SELECT * FROM {layout.table} WHERE {conditions}", params))
+
+    def turns(self, layout: Layout, keys: Sequence[Mapping[str, Stored]], after_us: int) -> Iterator[Turn]:
+        """Yield the beginnings and ends of versions of the rows with these keys after a time, from the later changes alone."""
+        key_of = itemgetter(*[layout.columns.index(name) for name in keys[0]])
+        wanted = {itemgetter(*keys[0])(key) for key in keys}
+        with self.chain.reading() as reader:
+            first, tables = self.height_at(after_us) + 1, (layouts.table_of(layout.table),)
+            for header, changes, _ in changes_of(reader.blocks, tables, first, reader.height(), with_before=True):
+                for *_, before, after in changes:
+                    if before is not None and key_of(before) in wanted:
+                        yield header.time_us, before, -1
+                    if after is not None and key_of(after) in wanted:
+                        yield header.time_us, after, 1
+
+    def tables_changed(self, height: int) -> dict[str, set[int]]:
+        """Return the kinds of changes that a block has for each table."""
+        kinds: dict[str, set[int]] = {}
+        with self.chain.reading() as reader:
+            block = reader.blocks.must_get_block(height)
+            for payload in reader.blocks.payloads(height, block.payload):
+                try:
+                    for kind, name in native.compiled().kinds_in(payload):
+                        kinds.setdefault(name, set()).add(kind)
+                except ValueError:
+                    raise malformed(block.decoded()) from None
+        return kinds
 
     def begun(self, name: str, time_us: int) -> Iterator[tuple[Layout, tuple[Any, ...]]]:
         """Yield the row versions that began with a DDL statement at this time, without their time spans."""
-        # Each column that a statement adds begins a layout, and the last one has the rows.
-        for layout in [each for each in self.layouts(name) if each.row_start == time_us][-1:]:
-            sql = f"SELECT rowid, * FROM {layout.table} WHERE rowid > ? AND row_start = ? ORDER BY rowid LIMIT ?"
-            found = self.rows(sql, (0, time_us, _READ_AT_ONCE))
-            while found:
-                for row in found:
-                    yield layout, tuple(row[1:-2])
-                found = self.rows(sql, (found[-1][0], time_us, _READ_AT_ONCE))
-
-    def catch_up(self, height: int, *, stop: Callable[[], bool] = lambda: False) -> None:
-        """Index the blocks up to `height`, polling `stop` between blocks."""
-        while self.height < height and not stop():
-            with self._lock:
-                if self.height < height:
-                    try:
-                        self._take_in(height, stop)
-                    except apsw.Error as raised:
-                        raise translate(raised) from None
-
-    def catch_up_to(self, time_us: int, stop: Callable[[], bool]) -> None:
-        """Index the visible blocks committed at or before `time_us`."""
-        if time_us > self.time_us:
-            with self._lock:
-                height = self._chain().height_at(time_us)
-            self.catch_up(height, stop=stop)
-
-    def define(self, statements: Iterable[tuple[str, int]]) -> None:
-        """Apply (DDL statement, time) pairs without their blocks."""
-        with self._lock, engine_transaction(self._connection):
-            for statement, time_us in statements:
-                self._tables.define(statement, time_us)
-
-    def rows(self, sql: str, params: Sequence[Stored] = ()) -> list[tuple[Any, ...]]:
-        """Run a query on this file."""
-        with self._lock:
-            return self._connection.execute(sql, tuple(params)).fetchall()
+        for layout in [each for each in self.layouts(name) if each.row_start == time_us]:
+            sql = f"SELECT rowid, * FROM {layout.table} WHERE rowid > ? AND row_start = ? ORDER BY rowid LIMIT 1000"
+            after = 0
+            while found := list(self.select(layout.table, sql, (after, time_us))):  # a slow consumer holds no snapshot
+                yield from ((layout, row[1:-2]) for row in found)
+                after = found[-1][0]
 
     def subtree(self, level: int, place: int) -> bytes | None:
         """Return a subtree of the Merkle tree over the blocks, if it is cached."""
-        for (found,) in self.rows("SELECT hash FROM fauna_subtrees WHERE level = ? AND place = ?", (level, place)):
+        for (found,) in self.file.rows("SELECT hash FROM fauna_subtrees WHERE level = ? AND place = ?", level, place):
             return bytes(found)
         return None
 
     def keep_subtree(self, level: int, place: int, found: bytes) -> None:
-        self.rows("INSERT OR REPLACE INTO fauna_subtrees VALUES (?, ?, ?)", (level, place, found))
+        with self.file.writing() as connection:
+            connection.execute("INSERT OR REPLACE INTO fauna_subtrees VALUES (?, ?, ?)", (level, place, found))
 
-    def lost_until(self, name: str) -> int:
-        """Return the time before which the table's history expired or could not be rebuilt, or 0 if none is lost."""
-        return self._lost.get(name, 0)
+    # -- building
+
+    def build(self, name: str, height: int = LATEST, pace: Pace = unpaced) -> None:
+        """Extend a table's index up to a block. If the disk is nearly full, drop it and raise error 1021."""
+        self.defined.catch_up(LATEST, pace)
+        height = min(height, self.defined.height)
+        if name in CATALOG:
+            return
+        with self._alone(name, pace):
+            try:
+                while not self.covers(name, height):
+                    self._extend(name, height, pace)
+            except Exception as problem:
+                if means_full(problem) and not self._is_irreplaceable(name):
+                    self._drop(name)
+                    self.file.shrink()
+                raise
+
+    def keep_up(self, height: int, stop: Callable[[], bool]) -> None:
+        """Extend the indexes that are `asked`. One that fails is left to the next query, which reports the error."""
+        self.chain.trim()
+        self.file.readers.trim()
+        with suppress(Stopped):
+            self.defined.catch_up(height, until(stop))
+            for name in sorted(self.asked) if height != self._kept_up_to else ():
+                try:
+                    self.build(name, height, until(stop))
+                except Stopped:
+                    raise
+                except FaunaError as problem:
+                    self.asked.discard(name)
+                    _LOG.warning("the index of the row versions of table %s is no longer updated: %s", name, problem)
+            self._kept_up_to = height
+
+    def _alone(self, name: str, pace: Pace) -> AbstractContextManager[None]:
+        return holding(self._locks.setdefault(name, threading.Lock()), pace)
+
+    def _extend(self, name: str, last: int, pace: Pace) -> None:
+        """Continue an index, up to `last` unless pruning comes between."""
+        height, done = self.defined.built(name)
+        with self.chain.reading() as reader:
+            if reader.pruned(name)[0] > height:
+                self._begin_after_pruned(name, reader, pace)
+                return
+            history = self.defined.history(name)
+            stages, writer, parts, changes, size = history.stages, VersionWriter(name, history, height), list[_Part](), 0, 0
+            first = max(height + 1, stages[0].height) if stages else last + 1
+            end = min(last, stages[-1].height) if stages and stages[-1].layout is None else last
+            skipped, at, count = done, first, 0
+            for header, found, part_size in changes_of(
+                reader.blocks, (name, ENGINE), first, end, with_before=_needs_before(history)
+            ):
+                if any(change[0] == PRUNED for change in found):
+                    if reader.pruned(name)[0] < header.height:
+                        raise Malformed(f"block {header.height} lacks changes of table {name}, but no pruning is recorded")
+                    return
+                at, count = header.height, len(found) + (count if header.height == at else 0)
+                writer.skip(found[:skipped])
+                found, skipped = found[skipped:], max(skipped - len(found), 0)
+                if found:
+                    parts.append((header, found, part_size))
+                changes, size = changes + len(found) + 1, size + part_size
+                if (changes >= _CHANGES_AT_ONCE or size >= _BYTES_AT_ONCE) and not skipped:
+                    self._write(name, writer, parts, at - 1, count)
+                    changes = size = 0
+                    pace((at - first) / (end - first + 1))
+            self._write(name, writer, parts, last, 0)
+
+    def _write(self, name: str, writer: VersionWriter, parts: list[_Part], height: int, done: int) -> None:
+        """Apply the parts and empty their list, and record how far the index reaches."""
+        with self._writing(name, height, done, sum([size for _, _, size in parts])) as connection:
+            for header, changes, size in parts:
+                writer.apply(connection, header, changes, is_large=size >= 2 * LARGE_BYTES)
+        parts.clear()
+
+    @contextmanager
+    def _writing(self, name: str, height: int, done: int, size: int) -> Iterator[apsw.Connection]:
+        """Provide the transaction of a step that writes changes of about this size."""
+        if size and (free := shutil.disk_usage(self.path.parent).free) < _RESERVED_BYTES + 4 * size:
+            raise error("DISK_FULL", f"the index of a table's row versions needs more than the free {free >> 20:,} MiB")
+        with self.file.writing() as connection:
+            yield connection
+            connection.execute(SET_BUILT, (name, height, done))
+            self.defined.save(connection)
+
+    def _begin_after_pruned(self, name: str, reader: Reader, pace: Pace) -> None:
+        """Start an index again, with all rows that the table had after its last pruned change."""
+        height, time_us = reader.pruned(name)
+        self._drop(name)
+        self.defined.catch_up(LATEST, pace)
+        history = self.defined.history(name)
+        layout = history.layout_at(time_us)
+        if layout is not None and (dropped_us := history.dropped_after(height)):
+            with self.file.writing() as connection:
+                self.defined.lose(connection, name, dropped_us)
+        elif layout is not None:
+            try:
+                self._copy(Rewound(reader, layout, height), history, height, time_us, pace)
+            except CannotRewind:
+                reader.connection.execute("ROLLBACK")
+                self.defined.catch_up(LATEST, pace)
+                if reader.pruned(name)[0] > height or self.defined.history(name).dropped_after(height):
+                    return  # it has been pruned or dropped meanwhile
+                raise Malformed(f"the rows of table {name} before its pruned changes cannot be found") from None
+            finally:
+                reader.kept = None
+        with self._writing(name, height, 0, 0):
+            pass
+
+    def _copy(self, rewound: Rewound, history: layouts.TableHistory, height: int, time_us: int, pace: Pace) -> None:
+        name, columns = rewound.layout.name, ", ".join([f'"{each}"' for each in rewound.layout.columns])
+        rewound.undo_all(pace, {stage.height for stage in history.stages})
+        writer, rows, size = VersionWriter(name, history, height), [], 0
+        for table, condition in rewound.sources():
+            for row in rewound.reader.connection.execute(f"SELECT {columns} FROM {table} AS v WHERE {condition}"):
+                rows.append(row)
+                size += sum([len(value) if isinstance(value, (str, bytes)) else 8 for value in row])
+                if len(rows) >= _CHANGES_AT_ONCE or size >= _BYTES_AT_ONCE:
+                    with self._writing(name, 0, 0, size) as connection:
+                        writer.begin(connection, rows, time_us)
+                    rows, size = [], 0
+                    pace(0.0)
+        with self._writing(name, 0, 0, size) as connection:
+            writer.begin(connection, rows, time_us)
+
+    # -- dropping
+
+    def drop_indexes(self, stop: Callable[[], bool] = lambda: False) -> None:
+        """Drop every index that the chain can rebuild, and return its space. Open queries are not affected."""
+        self.chain.trim(0.0)
+        with suppress(Stopped):
+            for (name,) in self.file.rows("SELECT name FROM fauna_built"):
+                with self._alone(name, until(stop)):
+                    if not (stop() or self._is_irreplaceable(name)):
+                        self._drop(name)
+                        self.asked.discard(name)
+        self.file.shrink()
+
+    def _is_irreplaceable(self, name: str) -> bool:
+        """Return whether an index is the catalog's, or has versions whose changes are pruned."""
+        with self.chain.reading() as reader:
+            return name in CATALOG or not self._has_expired(name) and 0 < reader.pruned(name)[0] <= self.defined.built(name)[0]
+
+    def _has_expired(self, name: str) -> bool:
+        return name in self.defined.lost and all(each.row_end <= self.defined.lost[name] for each in self.layouts(name))
+
+    def _drop(self, name: str) -> None:
+        with self.file.writing() as connection:
+            for table in self._tables_of(name):
+                connection.execute(f"DROP TABLE {table}")
+            connection.execute("DELETE FROM fauna_built WHERE name = ?", (name,))
+
+    def _tables_of(self, name: str) -> list[str]:
+        sql = "SELECT name FROM sqlite_schema WHERE type = 'table' AND (name = ? OR name GLOB ?)"
+        return [table for (table,) in self.file.rows(sql, f"h_{name}", f"h{name[1:]}_*") if layouts.table_of(table) == name]
+
+    # -- pruning
+
+    def prepare_pruning(self, name: str, height: int, limit_us: int, stop: Callable[[], bool]) -> None:
+        """Index a table's changes up to a block, which are about to be pruned, unless its whole history has expired."""
+        try:
+            self.defined.catch_up(LATEST, until(stop))
+            if not self._dropped_by(name, limit_us):
+                self.build(name, height, until(stop))
+        except Stopped:
+            pass
+        except Exception as problem:
+            if not means_full(problem):
+                raise
+            _LOG.warning("the disk is nearly full: table %s is pruned without a second record of its older rows", name)
 
     def forget(self, name: str, until_us: int, *, stop: Callable[[], bool] = lambda: False) -> None:
         """Delete a table's row versions that ended at or before `until_us`, polling `stop` between transactions."""
-        for layout in self.layouts(name) if until_us else ():
-            after, more = 0, True
-            while more and not stop():
-                with self._lock:
-                    after, more = self._forget_some(layout.table, after, until_us)
+        self.chain.trim(0.0)  # they may have undone rows of that time
+        with suppress(Stopped), self._alone(name, until(stop)):
+            if until_us and not self._is_irreplaceable(name):  # the index ends before the pruned changes
+                self._drop(name)
+            for table in self._tables_of(name) if until_us else ():
+                after, more = 0, True
+                while more and not stop():
+                    with self.file.writing() as connection:
+                        after, more = _forget_some(connection, table, after, until_us)
 
     def forget_if_dropped(self, name: str, until_us: int, stop: Callable[[], bool]) -> None:
         """Delete all row versions of a table that was dropped at or before `until_us`. Its changes must be pruned already."""
-        layouts = self.layouts(name)
-        if layouts and (dropped_us := layouts[-1].row_end) <= until_us:
-            with self._lock:
-                self._record_lost(name, dropped_us)
+        if dropped_us := self._dropped_by(name, until_us):
+            with self.file.writing() as connection:
+                self.defined.lose(connection, name, dropped_us)
             self.forget(name, dropped_us, stop=stop)
 
-    def _record_lost(self, name: str, dropped_us: int) -> None:
-        self._lost[name] = dropped_us
-        self._connection.execute("INSERT OR REPLACE INTO fauna_lost VALUES (?, ?)", (name, dropped_us))
+    def _dropped_by(self, name: str, time_us: int) -> int:
+        """Return the time at which a table was dropped, or 0 unless that is at or before `time_us`."""
+        return next((each.row_end for each in self.layouts(name)[-1:] if each.row_end <= time_us), 0)
 
-    def _forget_some(self, table: str, after: int, until_us: int) -> tuple[int, bool]:
-        """Delete one batch. Return the rowid to continue after, and whether to continue. Rows are in row_start order."""
-        ends: list[Any] = self._connection.execute(
-            f"SELECT rowid, row_start FROM {table} WHERE rowid > ? ORDER BY rowid LIMIT 1 OFFSET ?",
-            (after, _FORGOTTEN_AT_ONCE - 1),
-        ).fetchall()
-        end, start = ends[0] if ends else (_LATEST, CURRENT)
-        self._connection.execute(f"DELETE FROM {table} WHERE rowid > ? AND rowid <= ? AND row_end <= ?", (after, end, until_us))
-        return int(end), int(start) < until_us
 
-    def close(self) -> None:
-        with self._lock:
-            self._connection.close(True)
-            self._tables.close()
-            if self._blocks_connection is not None:
-                self._blocks_connection.close(True)
+def _needs_before(history: layouts.TableHistory) -> bool:
+    return not all(each.rowid for each in history.layouts)
 
-    # -- opening
 
-    def _read_place(self) -> None:
-        height: Any
-        time_us: Any
-        height, found, time_us = self._connection.execute("SELECT height, hash, time_us FROM fauna_indexed").fetchall()[0]
-        header = self._chain().header(int(height)) if height else None
-        if height and (header is None or block_hash(header) != found):
-            self._restart()
-            return
-        self.height, self.time_us = int(height), int(time_us)
-        self._lost = {str(name): int(until) for name, until in self._connection.execute("SELECT name, until_us FROM fauna_lost")}
-        self._tables.read_layouts()
-
-    def _restart(self) -> None:
-        """Empty a file that belongs to another chain. It is not removed, because other connections have it attached."""
-        with engine_transaction(self._connection):
-            for (name,) in self._connection.execute("SELECT name FROM sqlite_schema WHERE type = 'table'").fetchall():
-                self._connection.execute(f'DROP TABLE "{name}"')
-            for statement in CREATE:
-                self._connection.execute(statement)
-        self._tables.forget()
-        self._lost = {}
-        self.height = self.time_us = 0
-
-    def _chain(self) -> BlockReader:
-        if self._blocks is None:
-            self._blocks_connection = self._open_blocks()
-            self._blocks = BlockReader(self._blocks_connection)
-        return self._blocks
-
-    # -- indexing blocks
-
-    def _take_in(self, height: int, stop: Callable[[], bool]) -> None:
-        """Index some of the next blocks in one transaction."""
-        try:
-            with engine_transaction(self._connection):
-                last, time_us = self._take_some(height, stop)
-                self._connection.execute(
-                    "UPDATE fauna_indexed SET height = ?, hash = ?, time_us = ?", (last.height, last.hash, time_us)
-                )
-        except BaseException:  # the cached state may now be ahead of the file
-            self._tables.forget()
-            self._read_place()
-            raise
-        self.height, self.time_us = last.height, time_us
-
-    def _take_some(self, height: int, stop: Callable[[], bool]) -> tuple[Block, int]:
-        """Index a batch, and return its last block and that block's time."""
-        chain = self._chain()
-        changes = time_us = 0
-        last: Block | None = None
-        for block in chain.blocks(self.height + 1, height):
-            header = block.decoded()
-            time_us = header.time_us
-            once = block.payload != IN_PARTS and header.schema != header.height  # each row changes once
-            pruned: set[str] = set()
-            for encoded in chain.changes(block):
-                rest_after(encoded)
-                change = decode_change(encoded)
-                rest_after(encoded)
-                del encoded  # it may be large, and its rows are in `change`
-                if change.kind == PRUNED:
-                    pruned.add(change.table)
-                else:
-                    self._apply(change, time_us, once)
-            for name in sorted(pruned):
-                self._begin_after_pruned(name, header)
-            changes += header.changes
-            last = block
-            if changes >= _CHANGES_AT_ONCE or stop():
-                break
-        if last is None:
-            raise Malformed(f"block {self.height + 1} is not in the chain")
-        return last, time_us
-
-    def _apply(self, change: Change, time_us: int, once: bool) -> None:
-        kind, tables = change.kind, self._tables
-        if kind == SCHEMA:
-            tables.define(change.statement, time_us)
-            return
-        if kind == RESET:
-            for layout in tables.layouts.get(change.table, ()):
-                ended = tables.target(layout)
-                self._connection.execute(ended.forget_all, (time_us, CURRENT))
-                self._connection.execute(ended.close_all, (time_us, CURRENT))
-            return
-        if change.table == _CATALOG:
-            self.catalogs += 1
-        target = tables.current.get(change.table) or tables.current_target(change.table)
-        if target is None:
-            return  # the table's creation was pruned from the chain
-        execute = self._execute
-        if kind == UPDATE or kind == DELETE:
-            keys: list[Stored] = [change.key]
-            if target.key_positions:
-                before = change.row_before
-                assert before is not None
-                keys = [before[i] for i in target.key_positions]
-                del before
-            if not once:
-                execute(target.forget, (time_us, CURRENT, *keys))
-            execute(target.close, (time_us, CURRENT, *keys))
-        if kind in (INSERT, UPDATE, REWRITE):
-            after = change.row_after
-            assert after is not None
-            rest_after(change.after)
-            execute(target.insert, (*after, time_us, CURRENT), can_cache=len(change.after) < LARGE_BYTES)
-
-    # -- pruned changes
-
-    def _begin_after_pruned(self, name: str, header: Header) -> None:
-        """Start the table's versions with all of its rows, if this is the last block in which its changes are pruned."""
-        assert self._blocks_connection is not None
-        found = self._blocks_connection.execute(_LAST_PRUNED, (name,)).fetchall()
-        if not found:
-            raise Malformed(f"block {header.height} lacks changes of table {name}, but no pruning of that table is recorded")
-        if int(found[0][0]) != header.height:  # type: ignore[arg-type]
-            return
-        layouts = self._tables.layouts.get(name, [])
-        for table in {layout.table for layout in layouts}:
-            self._connection.execute(f"DELETE FROM {table}")
-        if not layouts or layouts[-1].row_end != CURRENT:
-            return
-        layout = layouts[-1]
-        with engine_transaction(self._blocks_connection):  # the later blocks and the rows must be of one snapshot
-            if dropped_us := touch_rows(self._chain(), self._connection, layout, header.height):
-                self._record_lost(name, dropped_us)
-                return
-            rows = rows_before_changes(self._blocks_connection, self._connection, layout)
-            self._connection.executemany(self._tables.target(layout).insert, ((*row, header.time_us, CURRENT) for row in rows))
+def _forget_some(connection: apsw.Connection, table: str, after: int, until_us: int) -> tuple[int, bool]:
+    """Delete one batch. Return the rowid to continue after, and whether to continue. Rows are in row_start order."""
+    ends: list[Any] = connection.execute(
+        f"SELECT rowid, row_start FROM {table} WHERE rowid > ? ORDER BY rowid LIMIT 1 OFFSET ?", (after, _FORGOTTEN_AT_ONCE - 1)
+    ).fetchall()
+    end, start = ends[0] if ends else (LATEST, CURRENT)
+    connection.execute(f"DELETE FROM {table} WHERE rowid > ? AND rowid <= ? AND row_end <= ?", (after, end, until_us))
+    return int(end), int(start) < until_us

@@ -131,8 +131,6 @@ class Reads:
         finally:
             if saved is not None:
                 handle.guard.restore(saved)
-            if handle.has_versions:  # it would keep reading the history as of now
-                image.drop()
 
     def on_file(
         self, sql: str, params: Params, tables: Collection[str] | None, reader: TransactionParts | None,
@@ -285,7 +283,7 @@ class Reads:
             is_old = snapshot is None and (view.file_commits != file.commits or any(t.last_commit > view.base for t in tables))
             # An open result must not see later changes.
             is_busy = view.users > 2 and reader is not None and any(map(reader.has_changed, tables))
-            if view.is_pinned or not (is_old or is_busy or view.handle.has_versions):
+            if view.is_pinned or not (is_old or is_busy):
                 return view
             views.release(view)
         with file.held(watch=watch, inline=inline):

@@ -73,8 +73,6 @@ class Searching:
         except SqlError as problem:
             raise self.branch.failure(problem) from None
         finally:
-            if self._image.handle.has_versions:
-                self._image.drop()
             self._latch.release()
 
     def _unlimited(self, sql: str, params: Params, limit: int | None = None, *, inline: bool = False) -> list[Row]:
@@ -85,7 +83,7 @@ class Searching:
             try:
                 return self._image.rows(sql, params, limit)
             except apsw.Error as raised:
-                if not handle.attach_versions(raised):
+                if not handle.declare_versions(raised):
                     raise
             return self._image.rows(sql, params, limit)
 

@@ -88,8 +88,6 @@ class View:
                 handle.connection.execute("ROLLBACK")
             if handle.connection.txn_state():  # a statement that failed between rows is still open
                 handle.renew_cursor().close(True)
-            if handle.has_versions:
-                handle.detach_versions()
         finally:
             if pin is not None:
                 self._shard.end_reading(pin)

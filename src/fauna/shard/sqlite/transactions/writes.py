@@ -69,13 +69,13 @@ class Writes(Searching):
             self._take(capture)
             return written
         except BaseException as failed:  # noqa: BLE001 (it is raised again, translated)
-            if isinstance(failed, apsw.Error) and handle.attach_versions(failed):
+            if isinstance(failed, apsw.Error) and handle.declare_versions(failed):
                 return self.write(sql, params, reads=reads, inline=inline, renumbers=renumbers)
             raise transaction.failure(self._undone(failed, capture, mark, sql, params, searches, inline)) from None
         finally:
             if saved is not None:
                 guard.restore(saved)
-            elif handle.has_versions or not image.is_open:
+            elif not image.is_open:
                 image.drop()
             self._latch.release()
 
