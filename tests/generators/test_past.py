@@ -198,7 +198,9 @@ def test_a_transaction_is_undone_alike_in_bulk_and_row_by_row(tmp_path, seed, sh
             commits += ask(life.session, "SELECT @@last_commit")[0]
             if life.dice.random() < 0.4:
                 try:
-                    outcome.append(run_on(life.session, f"FLASHBACK TRANSACTION '{life.dice.choice(commits[-6:])}'").affected)
+                    outcome.append(
+                        run_on(life.session, f"FLASHBACK TRANSACTION '{life.dice.choice(commits[-6:])}'").affected_rows
+                    )
                 except SqlError as problem:
                     outcome.append(("error", problem.errno))
                 outcome += [life.rows(f"SELECT * FROM {name}") for name in TABLES]

@@ -11,6 +11,7 @@ from fauna.catalog.lineage import lineage
 from fauna.catalog.past_columns import protected_since
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Table, is_reserved
+from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.catalog.sqlite.row_versions import AS_OF, CHANGED_SINCE, ROW_END, Layout
 from fauna.clock import shown
 from fauna.errors import error, unsupported
