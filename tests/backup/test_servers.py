@@ -19,7 +19,7 @@ from fauna.backup.create import take
 from fauna.backup.errors import BackupError
 from fauna.backup.restore import AtTime
 from fauna.backup.verify import verify
-from fauna.clock import HybridClock
+from fauna.clock import HybridClock, shown
 from fauna.database import Database
 from fauna.execute.engine import configure
 from fauna.session.instance.instance import Instance
@@ -320,7 +320,9 @@ def test_what_retention_has_removed(db: Database, tmp_path: Path) -> None:
     first = take(node.backups.source, target).taken
     before = content(node)
     db.execute("INSERT INTO t VALUES (5), (6), (7), (8)")
+    db.execute("CREATE TABLE orders (id INT PRIMARY KEY) SELECT 1 AS id")
     between = node.storage.clock.next_us()
+    db.execute("DELETE FROM orders")
     db.execute("DELETE FROM t WHERE id < 3")
     clock = HybridClock(ManualClock(node.storage.clock.now_us() + 3 * 86_400_000_000))
     node.chain.retention = Retention(lambda: node.storage.shards, lambda: node.storage.catalog, clock)
@@ -342,3 +344,6 @@ def test_what_retention_has_removed(db: Database, tmp_path: Path) -> None:
     assert sorted(rows_of(tmp_path / "second", "SELECT id FROM t")) == [(n,) for n in range(3, 9)]
     with pytest.raises(BackupError, match="retention removed changes before they were backed up.* can restore"):
         restored(target, tmp_path / "between", AtTime(between))
+    with database.connect(path=tmp_path / "second", database="shop") as later:  # as that message advises
+        later.execute("FLASHBACK TABLE orders TO TIMESTAMP %s", (shown(between),))
+    assert rows_of(tmp_path / "second", "SELECT id FROM orders") == [(1,)]

@@ -26,8 +26,9 @@ from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.tls import client_context
 from fauna.cluster_ledger.store import Store
 from fauna.stores.folder import Folder
+from fauna.stores.location import store_at
 from tests.cluster.chain.support import behind_the_back, now, query_node, rows
-from tests.harness import faunadb
+from tests.harness import faunadb, s3
 from tests.harness.local_cluster import running, until
 from tests.harness.monitoring import scrape
 from tests.harness.server import PASSWORD
@@ -166,6 +167,25 @@ def test_a_restored_ledger_has_the_blocks_up_to_the_moment_and_no_others(cluster
             return ledger.exchange({"call": name, "arguments": arguments, "closed_us": at_us})["result"]
 
         assert headers == call("headers", 1, call("height_at", at_us))
+
+
+@pytest.mark.long
+@pytest.mark.skipif(s3.program("seaweedfs", "weed") is None, reason=s3.MISSING)
+def test_archiving_to_a_bucket_with_expiry(cluster, client, served, tmp_path, tmp_path_factory, monkeypatch):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY)")
+    with s3.started(tmp_path_factory.mktemp("s3")) as server:
+        for name, value in server.variables.items():
+            monkeypatch.setenv(name, value)
+        store = store_at(url := server.url("cluster"))
+        for number in range(5):
+            run(client, f"INSERT INTO t VALUES ({number})")
+            served().archive(store, None, unwatched, 1e-6)
+        backup = read(store, None)[0]
+        assert backup.taken[0].number > 1 and set(store.sizes()) == backup.files | {"manifest.json"}
+        assert main(["backup", "verify", url]) == 0
+        source = "--coordinator", "etcd", "--nodes", "2", "--chain", "on", "--from-backup", url
+        with running(tmp_path / "new", cluster.shards, *source) as restored, restored.connect() as connection:
+            assert run(connection, "SELECT COUNT(*) FROM shop.t FOR SYSTEM_TIME AS OF NOW(6)") == [(5,)]
 
 
 @pytest.mark.long

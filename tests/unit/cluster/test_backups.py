@@ -10,6 +10,7 @@ import pytest
 from fauna.backup.cluster.create import Backup
 from fauna.backup.cluster.manifest import CHANGES, FULL, File, GroupBackup, History, RestorePoint, Taken, write
 from fauna.backup.cluster.periods import periods
+from fauna.backup.cluster.upkeep import is_copy_due, without_expired
 from fauna.backup.errors import BackupError
 from fauna.cluster.mariadb.xbstream import RepeatedFiles
 from fauna.cluster.topology import GROUP, Group
@@ -34,6 +35,18 @@ def test_a_copy_covers_earlier_times_only_with_the_changes_up_to_it():
     assert shown(GroupBackup("id", None, _RUNS, histories=(_HISTORY,))) == [
         (1, FULL, 10, 10, "1LB"), (2, CHANGES, 10, 20, "2"), (4, FULL, 20, 31, "34"), (5, FULL, 50, 50, "5"),
     ]  # fmt: skip
+
+
+def test_runs_expire_before_a_whole_copy_that_has_its_ledger():
+    def kept(retention_us: int, *histories: History, lost: str = "") -> list[int]:
+        sizes = dict.fromkeys(set("12345LB") - {lost}, 1)
+        return [
+            run.number for run in without_expired(GroupBackup("id", None, _RUNS, histories=histories), retention_us, sizes).taken
+        ]
+
+    assert kept(19) == kept(19, _HISTORY, replace(_HISTORY, number=2, run=4)) == [3, 4, 5]
+    assert kept(20) == kept(19, _HISTORY) == kept(19, lost="3") == [1, 2, 3, 4, 5]
+    assert [is_copy_due(GroupBackup("id", None, _RUNS[:2]), each) for each in (0, 9, 10)] == [False, True, False]
 
 
 def test_times_between_restore_points_need_the_chain_and_an_earlier_copy():
