@@ -103,6 +103,19 @@ def test_the_follower_is_the_source(shards: int, count: int) -> None:
             must_be_equal(source, follower)
 
 
+def test_it_catches_up_from_packed_blocks(source: Server) -> None:
+    source.query("CREATE TABLE test.t (id INT PRIMARY KEY, n INT, v MEDIUMTEXT)")
+    with faunadb.follow(source) as follower:
+        must_be_equal(source, follower)
+        follower.kill()
+        source.query("INSERT INTO test.t VALUES " + ", ".join([f"({n}, 0, repeat(md5({n}), 3000))" for n in range(30)]))
+        for n in range(20):
+            source.query(f"UPDATE test.t SET n = n + 1 WHERE id = {n}")
+        source.query("CALL fauna.compact()")
+        follower.restart()
+        must_be_equal(source, follower)
+
+
 def test_it_reads_and_does_not_write(source: Server) -> None:
     with source.connect(database="test") as connection, connection.cursor() as cursor:
         cursor.execute("CREATE TABLE t (id INT PRIMARY KEY, a INT)")

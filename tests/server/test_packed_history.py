@@ -54,6 +54,8 @@ def fill(directory: Path, seed: int, steps: int) -> None:
     for path in directory.glob("*.history.db*"):
         path.unlink()
     load.open()
+    for query, rows in answers.items():
+        assert load.database.query(query.replace("ORDER BY id", f"WHERE id = {(key := dice.randrange(40))}")) == [rows[key]]
     assert {query: load.database.query(query) for query in answers} == answers
     assert [load.database.query("CALL fauna.proof(%s, 0, 0, %s)", each) for each in proofs] == before
     load.database.execute("UPDATE notes SET body = repeat('x', 9000) WHERE id < 8")
@@ -150,6 +152,8 @@ def test_packing_runs_in_the_background_and_survives_a_kill(tmp_path: Path) -> N
                 while connection.execute("SELECT count(*) FROM fauna_packs").get < 40 * round_ + dice.randrange(20):
                     assert writer.stdout.readline()
                     acknowledged += 1
+            if round_ == 1:
+                assert_clean(verify(directory, configure))  # while it commits and packs
             writer.kill()
             acknowledged += len(writer.stdout.readlines())
         with database.connect(path=directory, database="shop") as db:

@@ -12,7 +12,7 @@ from pathlib import Path
 import apsw
 import pytest
 
-from fauna.chain.encoding import DELETE, REWRITE, Malformed, decode_change, decode_header, encode_pruned, split_payload, text
+from fauna.chain.encoding import REWRITE, Malformed, decode_change, decode_header, encode_pruned, split_payload, text
 from fauna.chain.merkle import leaf_hash
 from fauna.chain.packing import unpacked
 from fauna.native.library import count_changes, cut_values, join_values, value_ids
@@ -115,7 +115,6 @@ def compare(database: Database, model: Model, dice: random.Random) -> None:
     assert {at: header.time_us for at, header in reader.headers_at([1, *times]).items()} == dict(zip(times, times, strict=True))
     for table in (dice.choice(TABLES), "sqlite"):
         parts = list(reader.payloads_of([table], first, last))
-        assert list(reader.payloads_of([table], first, last, newest_first=True)) == parts[::-1]
         found = [(header.height, change) for header, payload in parts for change in split_payload(payload)]
         assert [each for each in found if each[1].startswith(text(table), 1)] == model.of(table, first, last)
     key = dice.randrange(-3, 40)
@@ -123,7 +122,7 @@ def compare(database: Database, model: Model, dice: random.Random) -> None:
         (header.height, each) for header, part in reader.payloads_of(TABLES, first, last, key=key) for each in split_payload(part)
     ]
     for table in TABLES:
-        wanted = [each for each in model.of(table, first, last) if each[1][0] > DELETE or decode_change(each[1]).key == key]
+        wanted = [each for each in model.of(table, first, last) if each[1][0] > REWRITE or decode_change(each[1]).key == key]
         assert set(wanted) <= set(found)
 
 

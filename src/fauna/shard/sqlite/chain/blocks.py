@@ -6,12 +6,12 @@ import time
 from bisect import bisect_left
 from collections.abc import Collection, Generator, Iterator
 from contextlib import contextmanager
-from itertools import batched, chain
+from itertools import chain, zip_longest
 from typing import Any, Final
 
 import apsw
 
-from fauna.chain.encoding import PRUNED, RESET, REWRITE, Header, Malformed, block_hash, decode_header, split_payload, text, zigzag
+from fauna.chain.encoding import PRUNED, RESET, Header, Malformed, block_hash, decode_header, split_payload, text, zigzag
 from fauna.chain.packing import IN_PARTS, PART_BYTES, RAW, Packer, unpacked
 from fauna.nodes import immutable
 from fauna.shard.sqlite.chain.labels import may_have
@@ -89,7 +89,7 @@ def _joined(skeleton: bytes, groups: Groups, marks: Marks) -> bytes:
 
 def _marks_of_row(table: bytes, key: int) -> list[bytes]:
     """Return bytes of which every change that may concern this row has some."""
-    return [table + zigzag(key), *[bytes([kind]) + table for kind in (REWRITE, RESET, PRUNED)]]
+    return [table + zigzag(key), bytes([RESET]) + table, bytes([PRUNED]) + table]
 
 
 def _missing(height: int) -> Malformed:
@@ -297,33 +297,29 @@ class BlockReader:
         raise Malformed(f"part {part} of a commit's recorded changes is missing")
 
     def payloads_of(
-        self, tables: Collection[str], first: int, last: int, *, newest_first: bool = False, key: int | None = None
+        self, tables: Collection[str], first: int, last: int, *, key: int | None = None
     ) -> Generator[tuple[Header, bytes]]:
         """Yield the header and the decompressed parts of the blocks `first` to `last` that may have changes of these tables.
 
         `tables` are physical names; "sqlite" selects SCHEMA changes. A PRUNED entry counts as a change of its table. A part
-        consists of whole changes, and may have those of other tables too. `newest_first` reverses blocks and parts, but not
-        the changes within a part. With a `key`, it may leave out the INSERT, UPDATE and DELETE changes of other rows.
-        Raise Malformed if a block is missing or cannot be read.
+        consists of whole changes, and may have those of other tables too. With a `key`, changes of other rows may be left
+        out. Raise Malformed if a block is missing or cannot be read.
         """
-        step, names = -1 if newest_first else 1, [text(table) for table in tables]
+        names = [text(table) for table in tables]
         marks = names if key is None else [mark for name in names for mark in _marks_of_row(name, key)]
-        for start in range(max(first, 1), last + 1, _LABELS_AT_ONCE)[::step]:
-            for heights in self.ranges_of(tables, start, min(last, start + _LABELS_AT_ONCE - 1))[::step]:
-                for few in batched(heights[::step], _BLOCKS_AT_ONCE, strict=False):
-                    rows = list(self.block_rows(min(few), max(few), marks))
-                    if len(rows) != len(few):
-                        raise _missing(min(set(few) - {row[0] for row in rows}))
-                    for height, encoded, payload, _ in rows[::step]:
-                        if payload == IN_PARTS:
-                            yield from self._parts_of(decode_header(encoded), height, tables, marks, step)
-                        elif any(map((changes := unpacked(payload)).__contains__, names)):
-                            yield decode_header(encoded), changes
+        for start in range(max(first, 1), last + 1, _LABELS_AT_ONCE):
+            for heights in self.ranges_of(tables, start, min(last, start + _LABELS_AT_ONCE - 1)):
+                for height, row in zip_longest(heights, self.block_rows(heights.start, heights[-1], marks)):
+                    if row is None or row[0] != height:
+                        raise _missing(height)
+                    _, header, payload, _ = row
+                    if payload == IN_PARTS:
+                        yield from self._parts_of(decode_header(header), height, tables, marks)
+                    elif any(map((changes := unpacked(payload)).__contains__, names)):
+                        yield decode_header(header), changes
 
-    def _parts_of(
-        self, header: Header, height: int, tables: Collection[str], marks: Marks, step: int
-    ) -> Iterator[tuple[Header, bytes]]:
-        for part, (label, _) in list(enumerate(self.part_labels(height)))[::step]:
+    def _parts_of(self, header: Header, height: int, tables: Collection[str], marks: Marks) -> Iterator[tuple[Header, bytes]]:
+        for part, (label, _) in enumerate(self.part_labels(height)):
             found = [self.part(height, part, marks) if label is None or may_have(label, tables) else b""]
             if found[0]:
                 yield header, found.pop()  # it may be large, so only the caller keeps it

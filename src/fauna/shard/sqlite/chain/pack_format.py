@@ -26,9 +26,9 @@ from fauna.native.library import join_changes, join_values, split_changes, value
 
 SLOT_BITS: Final = 16
 PACK_BLOCKS_MAX: Final = 4096
-PAYLOAD_BYTES_MAX: Final = 32 << 20
+PAYLOAD_BYTES_MAX: Final = 12 << 20
 """The size above which a part is not packed, because that takes several copies of it in memory."""
-_CONTENT_BYTES_MAX: Final = PAYLOAD_BYTES_MAX + (8 << 20)
+_CONTENT_BYTES_MAX: Final = 32 << 20
 _HASH_BYTES: Final = 32
 _LEVEL: Final = 3
 

@@ -115,7 +115,8 @@ class Rewound:
         name, width, first = self.layout.name, len(self.layout.columns), self._undone.complete_to + 1
         insert, rows_before = f"INSERT OR IGNORE INTO {UNDONE} VALUES (?{', ?' * width})", native.compiled().rows_before
         rewritten = unpaced = 0
-        for header, payload in self.reader.blocks.payloads_of((name,), first, self._head):
+        key = which if isinstance(which, int) else None
+        for header, payload in self.reader.blocks.payloads_of((name,), first, self._head, key=key):
             at, size = 0, len(payload)
             while at < size:
                 try:
