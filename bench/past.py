@@ -20,6 +20,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "src"))
 from fauna import database
 
 UPDATES: Final = 5
+INDEXED_ROWS_MAX: Final = 100_000
 TABLE: Final = "CREATE TABLE {} (id INT PRIMARY KEY, n INT NOT NULL, v VARCHAR(200) NOT NULL)"
 FILL: Final = "INSERT INTO {} SELECT seq, 0, {} FROM seq_1_to_{}"
 
@@ -65,6 +66,12 @@ def updated(data: Path, rows: int) -> Figures:
     yield from first(data, "AS OF before the updates, by key", query.format("*", early, "WHERE id = 5"))
     yield from first(data, "the same for a key that never existed", query.format("*", early, "WHERE id = 0"))
     yield from first(data, "AS OF before the updates, SUM of all rows", query.format("SUM(n)", early, ""))
+    with database.connect(path=data, database="bench") as db:
+        db.query("CALL fauna.compact()")
+    for key in (5, 0):
+        yield from first(data, f"packed: AS OF before the updates, id = {key}", query.format("*", early, f"WHERE id = {key}"))
+    if rows <= INDEXED_ROWS_MAX:
+        yield from first(data, "ALL, by key, which builds the index", "SELECT * FROM t FOR SYSTEM_TIME ALL WHERE id = 5")
 
 
 def beside(data: Path, rows: int) -> Figures:
@@ -88,7 +95,7 @@ def flashback(data: Path, rows: int) -> Figures:
     with database.connect(path=data, database="bench") as db:
         db.execute(TABLE.format("t"))
         db.execute(FILL.format("t", "MD5(seq)", rows))
-        for kind in ("TABLE", "TRANSACTION")[: 2 if rows <= 1_000_000 else 1]:
+        for kind in ("TABLE", "TRANSACTION"):
             before = now(db)
             update_s = cpu_s(lambda: db.execute(update))
             what = f"t TO TIMESTAMP '{before}'" if kind == "TABLE" else f"'{db.query('SELECT @@last_commit').scalar()}'"

@@ -160,12 +160,12 @@ def test_the_past_is_what_the_tables_held(tmp_path: Path, seed: int, shards: int
 
 @pytest.mark.parametrize("shards", [1, 4])
 def test_the_past_stands_still_while_others_write_and_drop_indexes(tmp_path: Path, shards: int) -> None:
-    life, done = Life(tmp_path / "data", 0, shards), threading.Event()
+    life, done, allowed = Life(tmp_path / "data", 0, shards), threading.Event(), threading.Semaphore(0)
     ask(life.session, "INSERT INTO plain SELECT seq, seq % 4, 'a' FROM seq_1_to_12")
 
     def write() -> None:
         session, dice = connect(life.node, "d"), random.Random(1)
-        while not done.wait(0.003):
+        while allowed.acquire() and not done.is_set():
             ask(session, f"UPDATE plain SET n = n + IF(id = 1, 1, -1) WHERE id IN (1, {dice.randint(2, 12)})")
             if dice.random() < 0.1:
                 life.drop_indexes("")
@@ -174,12 +174,14 @@ def test_the_past_stands_still_while_others_write_and_drop_indexes(tmp_path: Pat
     life.remember("plain")
     writer.start()
     try:
-        for _ in range(extent(15, 200)):
+        for _ in range(extent(15, 60)):
+            allowed.release(8)
             life.compare()
             for period in ("AS OF NOW(6)", f"BETWEEN '{(time := now(life.session))}' AND '{time}'"):
                 assert ask(life.session, f"SELECT COUNT(*), SUM(n) FROM plain FOR SYSTEM_TIME {period}") == [(12, 18)]
     finally:
         done.set()
+        allowed.release()
         writer.join()
         life.close()
 

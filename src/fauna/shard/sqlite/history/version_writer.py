@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable
 from typing import Any
 
@@ -30,26 +31,37 @@ class VersionWriter:
 
     def apply(self, connection: apsw.Connection, header: Header, changes: Iterable[DecodedChange], *, is_large: bool) -> None:
         """Apply changes of a block. `is_large`: their values should not stay in the statement cache."""
-        execute, time_us = connection.cursor().execute, header.time_us
-        for kind, _, key, before, after in changes:
-            if kind == SCHEMA:
-                if (stage := self._stage(after)) is not None:
+        run: dict[object, DecodedChange] = {}  # changes of different rows, which are written together
+        for change in changes:
+            kind, _, key, _, statement = change
+            if run and (kind >= RESET or key in run):
+                self._write(connection, header, run, is_large=is_large)
+            if kind < RESET:
+                run[key] = change
+            elif kind == SCHEMA:
+                if (stage := self._stage(statement)) is not None:
                     self._enter(connection, stage)
-                continue
-            if (layout := self._layout) is None:
-                continue  # the table is older than the chain
-            if layout is not self._prepared:
+            elif (layout := self._layout) is not None:
                 self._prepare(connection, layout)
-            if kind == RESET:
-                execute(f"DELETE FROM {layout.table} WHERE row_start = ? AND row_end = {CURRENT}", (time_us,))
-                execute(f"UPDATE {layout.table} SET row_end = ? WHERE row_end = {CURRENT}", (time_us,))
-            elif kind == UPDATE or kind == DELETE:
-                keys = (time_us, key) if layout.rowid else (time_us, *[before[at] for at in self._key_places])
-                if header.changes > 1:  # a version that the same commit has begun was never visible
-                    execute(self._forget, keys)
-                execute(self._end, keys)
-            if after is not None:
-                execute(self._begin, (*after, time_us), can_cache=not is_large)
+                connection.execute(f"DELETE FROM {layout.table} WHERE row_start = ? AND row_end = {CURRENT}", (header.time_us,))
+                connection.execute(f"UPDATE {layout.table} SET row_end = ? WHERE row_end = {CURRENT}", (header.time_us,))
+        self._write(connection, header, run, is_large=is_large)
+
+    def _write(self, connection: apsw.Connection, header: Header, run: dict[object, DecodedChange], *, is_large: bool) -> None:
+        """Apply changes of different rows, and empty `run`."""
+        layout, time_us = self._layout, header.time_us
+        if layout is not None and run:  # without a layout, the table is older than the chain
+            self._prepare(connection, layout)
+            ended = [change for change in run.values() if change[0] in (UPDATE, DELETE)]
+            keys: list[tuple[Any, ...]] = [(time_us, json.dumps([change[2] for change in ended]))]
+            if not (ended and layout.rowid):
+                keys = [(time_us, *[change[3][at] for at in self._key_places]) for change in ended]
+            # A version that the same commit has begun was never visible.
+            for sql in (self._forget, self._end)[header.changes == 1 :] if keys else ():
+                connection.executemany(sql, keys)
+            begun = [(*change[4], time_us) for change in run.values() if change[4] is not None]
+            connection.executemany(self._begin, begun, can_cache=not is_large)
+        run.clear()
 
     def begin(self, connection: apsw.Connection, rows: Iterable[tuple[Any, ...]], time_us: int) -> None:
         """Begin versions that no change has written."""
@@ -61,9 +73,16 @@ class VersionWriter:
         return next(self._coming) if redefines(statement)[1] == self._name else None
 
     def _prepare(self, connection: apsw.Connection, layout: Layout) -> None:
+        if layout is self._prepared:
+            return
         for statement in self._history.creations(layout):
             connection.execute(statement)
-        current = " AND ".join([f"row_end = {CURRENT}", *[f'"{name}" IS ?' for name in layout.key]])
+        keys = (
+            [f'"{layout.rowid}" IN (SELECT value FROM json_each(?))']
+            if layout.rowid
+            else [f'"{name}" IS ?' for name in layout.key]
+        )
+        current = " AND ".join([f"row_end = {CURRENT}", *keys])
         self._begin = f"INSERT INTO {layout.table} VALUES ({'?, ' * len(layout.columns)}?, {CURRENT})"
         self._end = f"UPDATE {layout.table} SET row_end = ? WHERE {current}"
         self._forget = f"DELETE FROM {layout.table} WHERE row_start = ? AND {current}"
