@@ -59,15 +59,19 @@ static PyObject *real(const Store *store, const char *text, size_t size, int mad
   /* Both operands are exact as doubles, so their quotient is correctly rounded. */
   if (size <= DBL_DIG && parse_exact(text, size, &number, &scale) && number != 0)
     return real_of(store, (double)(int64_t)number / (double)(int64_t)power_of_ten(scale), made);
-  int digits = 0, points = 0, exponents = 0;
+  int digits = 0, points = 0, exponents = 0, is_zero = 1;
+  size_t exponent_at = size;
   for (size_t i = 0; i < size; i++) {
     char c = text[i];
+    if (c >= '1' && c <= '9' && !exponents) is_zero = 0;
     if (c >= '0' && c <= '9') digits++;
     else if (c == '.' && digits && !points && !exponents && i + 1 < size) points++;
-    else if ((c == 'e' || c == 'E') && digits && !exponents && i + 1 < size) exponents++;
+    else if ((c == 'e' || c == 'E') && digits && !exponents && i + 1 < size) exponents++, exponent_at = i;
     else if (c != '-' || (i && (text[i - 1] | 32) != 'e') || i + 1 == size) return NULL;
     copy[i] = c;
   }
+  /* With an exponent of at most two characters it can neither overflow nor become zero, so a check need not convert it. */
+  if (!made && store->kind == STORES_DOUBLE && !is_zero && size - exponent_at <= 3) return Py_NewRef(Py_None);
   copy[size] = 0;
   double value = PyOS_string_to_double(copy, NULL, NULL);
   if (value == -1.0 && PyErr_Occurred()) {
