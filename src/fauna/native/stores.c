@@ -51,27 +51,40 @@ static PyObject *real_of(const Store *store, double value, int made) {
   return made ? PyFloat_FromDouble(value) : Py_NewRef(Py_None);
 }
 
+#ifdef __SIZEOF_INT128__
+enum { QUOTIENT_SCALE_MAX = 21 }; /* ten to that power has 70 bits, which leaves the quotient two more than a double needs */
+
+/* Return number / 10^scale, correctly rounded: a remainder sets the lowest bit, so that it breaks a tie. */
+static double quotient(int64_t number, int scale) {
+  uint64_t digits = (uint64_t)(number < 0 ? -number : number);
+  int shift = __builtin_clzll(digits) + 63;
+  Exact dividend = (Exact)digits << shift, divisor = power_of_ten(scale), whole = dividend / divisor;
+  return copysign(ldexp((double)(whole | (whole * divisor != dividend)), -shift), (double)number);
+}
+#endif
+
 static PyObject *real(const Store *store, const char *text, size_t size, int made) {
   char copy[NUMBER_CHARACTERS_MAX + 1];
   Exact number;
   int scale;
   if (size == 0 || size > NUMBER_CHARACTERS_MAX) return NULL;
-  /* Both operands are exact as doubles, so their quotient is correctly rounded. */
-  if (size <= DBL_DIG && parse_exact(text, size, &number, &scale) && number != 0)
-    return real_of(store, (double)(int64_t)number / (double)(int64_t)power_of_ten(scale), made);
-  int digits = 0, points = 0, exponents = 0, is_zero = 1;
-  size_t exponent_at = size;
+  size_t plain = size - (size > 2 && memcmp(text + size - 2, "e0", 2) == 0 ? 2 : 0);
+  if (parse_exact(text, plain, &number, &scale) && number != 0) {
+    /* Both operands are exact as doubles, so their quotient is correctly rounded. */
+    if (plain <= DBL_DIG) return real_of(store, (double)(int64_t)number / (double)(int64_t)power_of_ten(scale), made);
+#ifdef __SIZEOF_INT128__
+    if (number > -INT64_MAX && number < INT64_MAX && scale <= QUOTIENT_SCALE_MAX) return real_of(store, quotient((int64_t)number, scale), made);
+#endif
+  }
+  int digits = 0, points = 0, exponents = 0;
   for (size_t i = 0; i < size; i++) {
     char c = text[i];
-    if (c >= '1' && c <= '9' && !exponents) is_zero = 0;
     if (c >= '0' && c <= '9') digits++;
     else if (c == '.' && digits && !points && !exponents && i + 1 < size) points++;
-    else if ((c == 'e' || c == 'E') && digits && !exponents && i + 1 < size) exponents++, exponent_at = i;
+    else if ((c == 'e' || c == 'E') && digits && !exponents && i + 1 < size) exponents++;
     else if (c != '-' || (i && (text[i - 1] | 32) != 'e') || i + 1 == size) return NULL;
     copy[i] = c;
   }
-  /* With an exponent of at most two characters it can neither overflow nor become zero, so a check need not convert it. */
-  if (!made && store->kind == STORES_DOUBLE && !is_zero && size - exponent_at <= 3) return Py_NewRef(Py_None);
   copy[size] = 0;
   double value = PyOS_string_to_double(copy, NULL, NULL);
   if (value == -1.0 && PyErr_Occurred()) {

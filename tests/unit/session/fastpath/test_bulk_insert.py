@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import math
 import random
 from contextlib import AbstractContextManager
+from decimal import Decimal
 from functools import partial
 from typing import Any, Final
 from unittest import mock
 
 import pytest
 
-from fauna import native
+from fauna import database, native
 from fauna.errors import SqlError
 from fauna.execute.bulk_insert import BulkRows
 from fauna.scheduler.blocking_calls import BlockingCalls
@@ -311,3 +313,15 @@ def test_a_column_is_added_to_rows_that_the_hook_cannot_show(session: Session) -
     run("ALTER TABLE t ADD COLUMN d CHAR(36) DEFAULT (UUID()), ADD COLUMN e INT AS (b + 1) VIRTUAL")
     assert rows(session, "SELECT id, a, twice, b, e FROM t") == [(1, 5, 10, 7, 8), (2, 3, 6, 7, 8)]
     is_as_the_chain_says(session)
+
+
+def test_long_doubles_are_correctly_rounded() -> None:
+    dice, texts = random.Random(1), []
+    for _ in range(5_000):
+        value = dice.gauss() * 10 ** dice.randint(-4, 17)
+        tie = (Decimal(value) + Decimal(math.nextafter(value, math.inf))) / 2
+        texts += [repr(value).replace("e+", "e"), f"{tie:.{dice.randint(0, 22)}f}e0", f"{Decimal(f'{tie:.17e}'):f}"]
+    with database.connect(path=":memory:", database="d") as db:
+        db.execute("CREATE TABLE t (id INT PRIMARY KEY, d DOUBLE)")
+        db.execute("INSERT INTO t VALUES " + ", ".join(f"({number}, {text})" for number, text in enumerate(texts)))
+        assert [value for (value,) in db.query("SELECT d FROM t ORDER BY id")] == [float(text) for text in texts]
