@@ -506,3 +506,19 @@ def test_a_backup_restores_its_newest_copy_after_a_file_is_lost(
         back_up(other, tmp_path / "other", 1)
     tab.open("backups", dir=str(tmp_path / "other")).sees("not of this database")
     expect(tab.page.get_by_text("faunadb restore")).to_have_count(0)
+
+
+@pytest.mark.long
+def test_history_shows_what_it_costs(tab: Tab, db: str, sql: Sql) -> None:
+    for text in (
+        "CREATE TABLE costly (v LONGBLOB)",
+        "INSERT INTO costly SELECT RANDOM_BYTES(1000) FROM seq_1_to_900",
+        "DROP TABLE costly",
+    ):
+        sql(text)
+    page = tab.open("history", db=db).page
+    page.get_by_role("button", name="Disk space").click()
+    expect(page.get_by_role("row", name=f"{db}.costly dropped")).to_contain_text("forever900")
+    page.get_by_role("button", name="Compact").click()
+    page.get_by_role("button", name="Start").click()
+    tab.sees("Done.")

@@ -21,6 +21,7 @@ import pytest
 from fauna import database
 from tests.harness import Server, faunadb, free_port
 from tests.harness.faunadb import command, environment
+from tests.harness.local_cluster import until
 from tests.harness.monitoring import health
 from tests.harness.statements import errno
 from tests.router.shards.support import run
@@ -135,6 +136,31 @@ def test_disk_full(small_disk: Path) -> None:
         server.query("DROP TABLE ballast", database="test")
         server.query("INSERT INTO t (v) VALUES ('after')", database="test")
         assert server.query("SELECT COUNT(*) FROM t", database="test") == ((committed[0] + 1,),)
+
+
+@pytest.mark.parametrize("filled_by", ["its history", "another program"])
+def test_an_operator_frees_a_full_disk(small_disk: Path, filled_by: str) -> None:
+    reserve = small_disk / "data/reserve"
+    with faunadb.start(data=small_disk / "data") as server:
+        server.query("CREATE DATABASE IF NOT EXISTS test")
+        with server.connect(database="test", autocommit=True) as connection, connection.cursor() as cursor:
+            cursor.execute("CREATE TABLE kept (id INT PRIMARY KEY, v BLOB)")
+            cursor.execute("CREATE TABLE logs (id INT AUTO_INCREMENT PRIMARY KEY, v BLOB)")
+            cursor.execute("INSERT INTO kept VALUES (1, 'x')")
+            with pytest.raises(pymysql.MySQLError, match="1021"):
+                for number in range(100_000):
+                    cursor.execute("INSERT INTO logs (v) VALUES (%s)", (os.urandom(20_000),))
+                    if number == 300 and filled_by == "another program":
+                        until(lambda: reserve.exists() and reserve.stat().st_size == 3 << 20, "no space is reserved")
+                        fill(small_disk)
+            assert filled_by == "another program" or any("has only" in line for line in server.output)
+            cursor.execute("DROP TABLE logs")
+            cursor.execute("ALTER DATABASE test SYSTEM_VERSIONING_RETENTION = '1 second'")
+            time.sleep(1.1)
+            cursor.execute("CALL fauna.compact()")
+            assert cursor.fetchall()[0][2] < 2_000_000
+            cursor.execute("INSERT INTO kept VALUES (2, %s)", (os.urandom(60_000),))
+        assert {row[0] for row in server.query("CALL fauna.verify()")} == {"ok", "note"}
 
 
 def _fill(server: Server) -> None:

@@ -82,6 +82,7 @@ def compact(
             report("Pruning history", 0.0)
             retention.prune(stop=stop, watch=watch)
         for done, shard in enumerate(shards):
+            shard.past.drop_indexes(stop)  # again, for the versions that pruning has deleted
             report(f"Packing the history of shard {shard.number}", done / len(shards))
             shard.chain.pack(stop, make_room, watch)
             if not stop():

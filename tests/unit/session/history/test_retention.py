@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import json
+import random
 import threading
+import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, cast
 
 import pytest
 
 import fauna
-from fauna import database
+from fauna import cli, database
 from fauna.errors import SqlError, StartError
 from fauna.execute.engine import configure
 from fauna.session.instance.instance import Instance
@@ -393,6 +397,73 @@ def test_pruning_is_stopped_with_an_error(session: Session, node: Instance) -> N
 
 # ── databases and the server ──
 
+PERIODS = {"": None, "forever": 1_000, "1 day": 1, "3 days": 3}
+
+
+@dataclass
+class Modelled:
+    name: str
+    database: list[str]  # its name and its period; shared by its tables, and kept after a drop
+    period: str
+    changes: int = 0
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_the_nearest_period_applies_also_after_a_drop(session: Session, node: Instance, tmp_path: Path, seed: int) -> None:
+    dice, server = random.Random(seed), ""
+    databases = {name: [name, ""] for name in ("a", "b")}
+    tables: list[Modelled] = []
+    live: list[Modelled] = []
+    for name in databases:
+        ask(session, f"CREATE DATABASE {name}")
+    for step in range(70):
+        period, database = dice.choice(["", *PERIODS]), dice.choice(list(databases.values()))
+        option, action = f"SYSTEM_VERSIONING_RETENTION = '{period}'", dice.randrange(12) if live else 0
+        table = dice.choice(live) if live else None
+        named = table and f"{table.database[0]}.{table.name}"
+        if action < 3:
+            ask(session, f"CREATE TABLE {database[0]}.t{step} (id INT PRIMARY KEY) {option}")
+            ask(session, f"INSERT INTO {database[0]}.t{step} VALUES (0)")
+            tables.append(Modelled(f"t{step}", database, period, 1))
+            live.append(tables[-1])
+        elif action == 3:
+            ask(session, f"ALTER TABLE {named} {option}")
+            table.period = period
+        elif action in (4, 5):
+            ask(session, f"ALTER DATABASE {database[0]} {option}")
+            database[1] = period
+        elif action == 6:
+            ask(session, f"SET GLOBAL history_retention = '{period}'")
+            server = period
+        elif action == 7:
+            ask(session, f"RENAME TABLE {named} TO {database[0]}.t{step}")
+            table.name, table.database = f"t{step}", database
+        elif action == 8:
+            ask(session, f"TRUNCATE {named}")
+        elif action == 9:
+            ask(session, f"DROP TABLE {named}")
+            live.remove(table)
+        elif action == 10 and dice.random() < 0.5:
+            for text in dice.choice([["CREATE OR REPLACE DATABASE {} {}"], ["DROP DATABASE {}", "CREATE DATABASE {} {}"]]):
+                ask(session, text.format(database[0], option))
+            live = [each for each in live if each.database is not database]
+            databases[database[0]] = [database[0], period]
+        else:
+            ask(session, f"INSERT INTO {named} VALUES ({step})")
+            table.changes += 1
+    periods = {each.name: each.period or each.database[1] or server or "forever" for each in tables}
+    assert ask(session, "SELECT @@history_retention") == [(server or "forever",)]
+    assert sorted(ask(session, "SELECT `database`, `table`, dropped, retention, changes FROM fauna.history_usage")) == sorted(
+        (each.database[0], each.name, each not in live, periods[each.name], each.changes) for each in tables
+    )
+    later(node, 2)
+    assert pruned(session) == {
+        f"{each.database[0]}.{each.name}": each.changes for each in tables if periods[each.name] == "1 day"
+    }
+    assert verify(tmp_path / "data", configure, Request(now_us=node.storage.clock.now_us() + 2 * DAY_US + 10**7)).findings == []
+    if "1 day" in periods.values():
+        assert "were pruned" in verify(tmp_path / "data", configure, Request()).findings[0].what
+
 
 def test_the_periods_of_a_database_and_the_server_are_stored(tmp_path: Path) -> None:
     def shown(**settings: str) -> list[Any]:
@@ -413,6 +484,50 @@ def test_the_periods_of_a_database_and_the_server_are_stored(tmp_path: Path) -> 
             with pytest.raises(fauna.Error) as problem:
                 db.execute(text)
             assert problem.value.errno == errno
+
+
+# ── compaction ──
+
+
+@pytest.mark.parametrize("kind", ["new", "without a page map", "encrypted, without a page map"])
+def test_compaction_shrinks_the_files_beside_writers(tmp_path: Path, kind: str, capsys: pytest.CaptureFixture[str]) -> None:
+    data, key = tmp_path / "data", {"encrypt_key": "5a" * 32} if "encrypted" in kind else {}
+    with database.connect(path=data, database="shop", **key) as db:
+        db.execute("CREATE TABLE blobs (id INT PRIMARY KEY, v BLOB) SYSTEM_VERSIONING_RETENTION = '1 second'")
+        db.execute("CREATE TABLE kept (n INT, note TEXT, KEY (n), FULLTEXT (note))")
+        if kind != "new":
+            file = db._link._place.session.storage.shards[0].file
+            with file.held():
+                file.handle.execute("PRAGMA auto_vacuum = NONE; VACUUM")
+        db.execute_many("INSERT INTO blobs VALUES (%s, RANDOM_BYTES(1000))", [(n,) for n in range(6_000)])
+        db.execute("INSERT INTO kept VALUES (-1, 'first words')")
+        before = db.query("SELECT NOW(6)").scalar()
+        db.execute("DELETE FROM blobs WHERE id >= 10")
+        time.sleep(1.1)
+        with database.connect(path=data, database="shop", **key) as reader, reader.transaction() as snapshot:
+            assert snapshot.query("SELECT COUNT(*) FROM kept").scalar() == 1
+            done, written = threading.Event(), []
+
+            def write() -> None:
+                with database.connect(path=data, database="shop", **key) as writer:
+                    while not done.wait(0.002):
+                        written.append(writer.execute("INSERT INTO kept VALUES (%s, 'later words')", (len(written),)))
+
+            with ThreadPoolExecutor() as pool:
+                writing = pool.submit(write)
+                try:
+                    [(_, bytes_before, bytes_after)] = db.query("CALL fauna.compact()")
+                finally:
+                    done.set()
+                writing.result()
+            assert snapshot.query("SELECT COUNT(*) FROM kept").scalar() == 1
+        assert bytes_before > 15_000_000 and bytes_after < 2_500_000
+        assert db.query("SELECT COUNT(*) FROM kept WHERE MATCH (note) AGAINST ('words')").scalar() == len(written) + 1
+        assert db.as_of(before).query("SELECT n FROM kept") == [(-1,)]
+        assert {row[0] for row in db.query("CALL fauna.verify()")} == {"ok", "note"}
+    if not key:
+        assert cli.main(["compact", "--data", str(data), "--json"]) == 0
+        assert json.loads(capsys.readouterr().out)["shards"][0]["bytes_after"] < 1_500_000
 
 
 # ── a reader that is admitted just before the horizon moves ──
