@@ -11,7 +11,7 @@ from fauna import native
 from fauna.metrics.engine_counters import Paging
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.shard.interrupt import Watch
-from fauna.shard.reading_blocks import Chain
+from fauna.shard.reading_blocks import LocalChain
 from fauna.shard.row_versions import Past, Pruning
 from fauna.shard.shadow import FilledShadow, Shadow, ShadowPlan
 from fauna.shard.shard import Shard, TransactionOptions
@@ -57,7 +57,7 @@ class ChainedShard(Shard, Protocol):
         ...
 
     @property
-    def chain(self) -> Chain: ...
+    def chain(self) -> LocalChain: ...
     @property
     def past(self) -> Past: ...
     @property

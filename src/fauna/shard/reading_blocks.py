@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from typing import Any, Protocol
 
 from fauna.chain.encoding import Change, Header
 from fauna.chain.source import ChainSource
 from fauna.errors import FaunaError
+from fauna.shard.interrupt import Watch
 from fauna.sqltypes import Ticket
 
 Changes = Callable[[], Iterable[bytes]]
@@ -56,6 +57,14 @@ class Blocks(Protocol):
         Each is (height, part number, number of parts, header if it is the first part, payload compressed by
         `fauna.chain.packing`).
         """
+        ...
+
+
+class LocalBlocks(Blocks, Protocol):
+    """A reader of the blocks in a file of this process."""
+
+    def payloads_of(self, tables: Collection[str], first: int, last: int) -> Generator[tuple[Header, bytes]]:
+        """Yield the header and the decompressed parts of the blocks in a range that may have changes of these physical tables."""
         ...
 
 
@@ -120,3 +129,17 @@ class Chain(Protocol):
 
     def for_proofs(self) -> ChainSource: ...
     def replay(self) -> Replay: ...
+
+
+class LocalChain(Chain, Protocol):
+    """The chain of a shard whose file this process has open."""
+
+    def reading(self) -> AbstractContextManager[LocalBlocks]: ...
+
+    def pack(self, stop: Callable[[], bool] = ..., rest: Callable[[], None] = ..., watch: Watch | None = None) -> int:
+        """Pack all blocks but the latest, and return their number. `stop` is polled and `rest` called between transactions."""
+        ...
+
+    def stored_bytes_by_table(self) -> dict[str, tuple[int, int]]:
+        """Return the approximate stored bytes and the number of unpruned changes of each physical table's history."""
+        ...

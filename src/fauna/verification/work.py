@@ -228,7 +228,8 @@ class Worker:
 
     def _fold(self, fold: Fold, reader: BlockReader, first: int, last: int) -> None:
         block, payloads = fold.block, reader.payloads
-        for height, header, payload, found in reader.block_rows(first, last):
+        rows: Iterator[Any] = reader.block_rows(first, last)  # a damaged file may hold values of any type
+        for height, header, payload, found in rows:
             if not (isinstance(header, bytes) and isinstance(payload, bytes) and isinstance(found, bytes | None)):
                 fold.unreadable(int(height), "the stored data is not a block")
                 continue

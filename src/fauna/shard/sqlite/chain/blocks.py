@@ -292,8 +292,8 @@ class BlockReader:
 
     def part_row(self, height: int, part: int) -> tuple[str | None, bool, bytes]:
         """Return the label of a part, whether it is packed, and its stored bytes."""
-        for row in self._query_packs(_PART, place_of(height, part)) or self.query(_OLD_PART, height, part):
-            return row
+        for label, is_packed, stored in self._query_packs(_PART, place_of(height, part)) or self.query(_OLD_PART, height, part):
+            return label, bool(is_packed), stored
         raise Malformed(f"part {part} of a commit's recorded changes is missing")
 
     def payloads_of(
