@@ -13,6 +13,7 @@ from math import inf
 from typing import Final, NamedTuple
 
 from fauna.catalog.schema import Index, Table
+from fauna.catalog.sqlite.row_versions import SCHEMA
 from fauna.errors import error, unsupported
 from fauna.execute.scatter_gather import Fetched
 from fauna.ir.statements import Statement
@@ -61,6 +62,7 @@ ANALYZE_COLUMNS: Final = (
 _FILTERED: Final = ANALYZE_COLUMNS[10]
 _ALL_LEFT: Final = float(explain_json.FILTERED)
 _ACCESS: Final = re.compile(r"(?P<verb>SCAN|SEARCH) (?P<source>\S+)(?: USING (?P<how>.*))?")
+_OF_PAST: Final = re.compile(rf"SCAN (\S+) VIRTUAL TABLE INDEX \w+:{SCHEMA} (key|scan) ")
 _INDEX: Final = re.compile(r"(?P<covering>COVERING )?INDEX (?P<name>\S+)(?: \((?P<tests>.*)\))?")
 # Start of a step -> select_type of what is below it.
 _SELECTS: Final = {
@@ -354,7 +356,14 @@ def _steps(session: State, source: ShardStatement | None, shard: int) -> list[St
     # EXPLAIN alone does not notice new indexes or statistics: neither the connection's schema nor its cached statement would.
     ((version,),) = query("SELECT schema_version FROM pragma_schema_version, sqlite_schema LIMIT 1", (), inline=False)
     found = query(f"EXPLAIN QUERY PLAN {source.sql} /* {version!r} */", params, inline=False)
-    return [Step(int(number), int(parent), str(detail)) for number, parent, _, detail in found]  # type: ignore[arg-type]
+    return [Step(int(number), int(parent), _as_of_table(str(detail))) for number, parent, _, detail in found]  # type: ignore[arg-type]
+
+
+def _as_of_table(detail: str) -> str:
+    """Word a step that reads past rows, which are in a virtual table, like one that reads an ordinary table."""
+    if (past := _OF_PAST.match(detail)) is None:
+        return detail
+    return f"SEARCH {past[1]} USING INTEGER PRIMARY KEY (rowid=?)" if past[2] == "key" else f"SCAN {past[1]}"
 
 
 def _explained_gather(session: State, placed: GatherFrom, bound: Bound) -> list[Row]:

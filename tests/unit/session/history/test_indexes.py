@@ -144,3 +144,9 @@ def test_a_file_of_the_previous_format_keeps_what_only_it_has(session: Session, 
         node.storage.shards[0].past.drop_indexes()
         assert ask(connect(node, "d"), f"SELECT SUM(n) FROM b FOR SYSTEM_TIME AS OF '{kept}'") == [(2 * ROWS,)]
     assert verify(tmp_path / "data", configure, request).findings == []
+
+
+def test_explain_shows_a_lookup_by_key(session: Session) -> None:
+    for condition, expected in (("id = 1", ("a", "const", "PRIMARY")), ("n = 1", ("a", "ALL", None))):
+        [row] = ask(session, f"EXPLAIN SELECT n FROM a FOR SYSTEM_TIME AS OF @then WHERE {condition}")
+        assert (row[2], row[3], row[5]) == expected

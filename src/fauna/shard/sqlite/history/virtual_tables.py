@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 import apsw
 
-from fauna.catalog.sqlite.row_versions import AS_OF, CHANGED_AT, CHANGED_SINCE, ROW_END, ROW_START
+from fauna.catalog.sqlite.row_versions import AS_OF, CHANGED_AT, CHANGED_SINCE, ROW_END, ROW_START, SCHEMA
 from fauna.errors import error
 from fauna.shard.interrupt import Watch
 from fauna.shard.row_versions import not_kept
@@ -83,7 +83,8 @@ class VersionTable:
         rows = 1 if rowid in equal else 10 if equal else _ROWS >> 2 * min(len(compared), 4)
         direction = ("DESC" if order[0][1] else "ASC") if is_ordered else ""
         plan = _Plan(moment, read, [[name, operator] for _, name, operator in compared], direction)
-        return json.dumps(plan), [*times, *[each[0] for each in compared]], is_ordered, _SCAN_COST + rows, rows
+        text = f"{SCHEMA} {'key' if rowid in equal else 'scan'} {json.dumps(plan)}"  # EXPLAIN reads the first two words
+        return text, [*times, *[each[0] for each in compared]], is_ordered, _SCAN_COST + rows, rows
 
     def open(self) -> _Cursor:
         return _Cursor(self)
@@ -127,14 +128,14 @@ class _Cursor:
     def query(self, plan: str, integers: list[int | None]) -> _Query | None:
         has_moment = self._has_moment.get(plan)
         if has_moment is None:
-            has_moment = self._has_moment[plan] = bool(_Plan(*json.loads(plan)).moment)
+            has_moment = self._has_moment[plan] = bool(_parsed(plan).moment)
         time_us = integers[0] if has_moment else None
         scans = self._scans.get((plan, time_us))
         if scans is not None and scans.settled:
             return scans.query
         with self._working():
             if scans is None:
-                parsed = _Plan(*json.loads(plan))
+                parsed = _parsed(plan)
                 scans = self._scans[plan, time_us] = _Scans(parsed, self._source(parsed, time_us, may_rewind=True))
             try:
                 self._prepare(scans, integers[has_moment:], time_us)
@@ -266,6 +267,10 @@ class _Cursor:
             connection.execute(f"INSERT INTO temp.{name} ({columns}) SELECT {columns} FROM {table} AS v WHERE {condition}")
         connection.execute(f"CREATE INDEX temp.{name}_index ON {name} ({', '.join([f'"{each}"' for each in searched])})")
         return f"temp.{name}"
+
+
+def _parsed(plan: str) -> _Plan:
+    return _Plan(*json.loads(plan.split(maxsplit=2)[2]))
 
 
 def _reads_everything(connection: apsw.Connection, sql: str, parameters: int) -> bool:
