@@ -84,7 +84,7 @@ class _Connection:
             if name in ("status", "supervise"):
                 return encoded({"result": getattr(self._node, name)(*arguments)})
             self._needed_us = request.get("closed_us") or 1
-            self._await_sealed(_EACH_NODE_WAIT_S if name in ("verify", "prune") else _WAIT_S)
+            self._await_sealed(_EACH_NODE_WAIT_S if name in ("verify", "prune", "compact") else _WAIT_S)
             return encoded({"result": getattr(self, f"call_{name}")(*arguments), "start": self._store.state.start})
         except SqlError as problem:
             return encoded({"error": [problem.errno, problem.sqlstate, problem.message]})

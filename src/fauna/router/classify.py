@@ -83,7 +83,7 @@ _SHOWN_ELSEWHERE: Final = {
 }  # fmt: skip
 _PROCEDURES: Final = frozenset({
     "shred", "create_token", "revoke_token", "tokens", "shards_add", "shards_move", "shards_split", "shards_remove",
-    "shards_status", "shards_stop", "verify", "changes", "history", "commits", "prune", "checkpoint", "checkpoint_key",
+    "shards_status", "shards_stop", "verify", "changes", "history", "commits", "prune", "compact", "checkpoint", "checkpoint_key",
     "chain_heads", "blocks", "origin", "proof", "block_proof", "change_proof", "consistency", "session_state",
     "backup", "backup_status", "backup_stop", "backup_runs", "backup_periods", "archive_status",
 })  # fmt: skip

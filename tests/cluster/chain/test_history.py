@@ -390,6 +390,20 @@ def test_retention(client):
     assert run(client, "SELECT SUM(n), COUNT(*) FROM t FOR SYSTEM_TIME ALL") == [(0, 6)] and problems(client) == []
 
 
+@pytest.mark.parametrize("setting", ["ALTER DATABASE shop SYSTEM_VERSIONING_RETENTION = %s", "SET GLOBAL history_retention = %s"])
+def test_an_inherited_retention_reaches_a_dropped_table(client, setting):
+    name = f"costly_{setting.split()[0]}"
+    usage = f"SELECT dropped, retention, changes FROM fauna.history_usage WHERE `table` = '{name}'"
+    run(client, f"CREATE TABLE {name} (id INT PRIMARY KEY, n INT)", f"INSERT INTO {name} {SIX}", f"DROP TABLE {name}")
+    assert run(client, usage) == [(1, "forever", 6)]
+    run(client, setting % "'1 second'")
+    try:
+        until(lambda: not run(client, "CALL fauna.compact()", usage), "the history remains")
+    finally:
+        run(client, setting % "''")
+    assert problems(client) == []
+
+
 @pytest.mark.parametrize("ending", ["TRUNCATE t", "ALTER TABLE t MODIFY n VARCHAR(20)"])
 def test_a_new_retention_applies_to_the_history_before_a_copy(client, ending):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", f"INSERT INTO t {SIX}", ending)
