@@ -17,7 +17,7 @@ from fauna.session.flashback import in_bulk
 from fauna.verification.verify import Request, verify
 from tests.extent import extent
 from tests.unit.session.history.moments import DAY_US, later, now
-from tests.unit.session.instances import connect, opened
+from tests.unit.session.instances import connect, opened, reshard
 from tests.unit.session.running import ask, run_on
 
 pytestmark = pytest.mark.configurations("shards")
@@ -137,7 +137,9 @@ class Life:
     def run(self, steps: int) -> None:
         kinds = (self.write, self.remember, self.compare, self.define, self.flashback, self.prune, self.drop_indexes)
         self.remember("plain")
-        for _ in range(steps):
+        for step in range(steps):
+            if step == steps * 3 // 4:
+                reshard(self.session, "shards_add(1)")
             self.dice.choices(kinds, (40, 14, 22, 7, 6, 3, 4))[0](self.dice.choice(list(TABLES)))
 
     def close(self) -> None:

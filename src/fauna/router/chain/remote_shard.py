@@ -206,7 +206,8 @@ class RemoteVersions:
         return list(self._whole(layout, [*[(name, "=", value) for name, value in key.items()], *times]))
 
     def turns(self, layout: RemoteLayout, keys: Sequence[Mapping[str, Stored]], after_us: int) -> Iterator[Turn]:
-        for *row, start_us, end_us in (version for key in keys for version in self.of_row(layout, key)):
+        versions: Iterator[Any] = (version for key in keys for version in self.of_row(layout, key))
+        for *row, start_us, end_us in versions:
             yield from [(us, tuple(row), sign) for us, sign in ((start_us, 1), (end_us, -1)) if after_us < us < CURRENT]
 
     def begun(self, name: str, time_us: int) -> Iterator[tuple[RemoteLayout, Row]]:

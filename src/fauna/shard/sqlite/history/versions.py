@@ -26,8 +26,9 @@ from fauna.errors import FaunaError, error
 from fauna.shard.full_disk import means_full
 from fauna.shard.row_versions import Turn
 from fauna.shard.sqlite.connection import LARGE_BYTES, Configure
-from fauna.shard.sqlite.history import layouts
 from fauna.shard.sqlite.history.definitions import CATALOG, ENGINE, SET_BUILT, Definitions
+from fauna.shard.sqlite.history.layouts import Layout as StoredLayout
+from fauna.shard.sqlite.history.layouts import TableHistory, table_of
 from fauna.shard.sqlite.history.reading import (
     DecodedChange,
     Pace,
@@ -90,12 +91,12 @@ class Versions:
         with suppress(Stopped):
             self.defined.catch_up(height, until(stop))
 
-    def layouts(self, name: str) -> Sequence[layouts.Layout]:
+    def layouts(self, name: str) -> Sequence[StoredLayout]:
         """Return a table's layouts as far as the definitions are known, oldest first."""
         return self.defined.history(name).layouts
 
-    def layout_named(self, version_table: str) -> layouts.Layout | None:
-        return next((each for each in self.layouts(layouts.table_of(version_table)) if each.table == version_table), None)
+    def layout_named(self, version_table: str) -> StoredLayout | None:
+        return next((each for each in self.layouts(table_of(version_table)) if each.table == version_table), None)
 
     def lost_until(self, name: str) -> int:
         """Return the time before which the table's history expired or cannot be rebuilt, or 0 if none is lost."""
@@ -141,7 +142,7 @@ class Versions:
     def select(self, table: str, sql: str, params: Sequence[Stored], pace: Pace = unpaced) -> Generator[tuple[Any, ...]]:
         """Yield the rows of a query on a version table, which is brought up to date first."""
         with translated():
-            reader = self.snapshot(layouts.table_of(table), pace=pace)
+            reader = self.snapshot(table_of(table), pace=pace)
             cursor = reader.connection.cursor()
             try:
                 if reader.connection.table_exists("main", table):
@@ -161,7 +162,7 @@ class Versions:
         key_of = itemgetter(*[layout.columns.index(name) for name in keys[0]])
         wanted = {itemgetter(*keys[0])(key) for key in keys}
         with self.chain.reading() as reader:
-            first, tables = self.height_at(after_us) + 1, (layouts.table_of(layout.table),)
+            first, tables = self.height_at(after_us) + 1, (table_of(layout.table),)
             for header, changes, _ in changes_of(reader.blocks, tables, first, reader.height(), with_before=True):
                 for *_, before, after in changes:
                     if before is not None and key_of(before) in wanted:
@@ -310,7 +311,7 @@ class Versions:
         with self._writing(name, height, 0, 0):
             pass
 
-    def _copy(self, rewound: Rewound, history: layouts.TableHistory, height: int, time_us: int, pace: Pace) -> None:
+    def _copy(self, rewound: Rewound, history: TableHistory, height: int, time_us: int, pace: Pace) -> None:
         name, columns = rewound.layout.name, ", ".join([f'"{each}"' for each in rewound.layout.columns])
         rewound.undo_all(pace, {stage.height for stage in history.stages})
         writer, rows, size = VersionWriter(name, history, height), [], 0
@@ -355,7 +356,7 @@ class Versions:
 
     def _tables_of(self, name: str) -> list[str]:
         sql = "SELECT name FROM sqlite_schema WHERE type = 'table' AND (name = ? OR name GLOB ?)"
-        return [table for (table,) in self.file.rows(sql, f"h_{name}", f"h{name[1:]}_*") if layouts.table_of(table) == name]
+        return [table for (table,) in self.file.rows(sql, f"h_{name}", f"h{name[1:]}_*") if table_of(table) == name]
 
     # -- pruning
 
@@ -396,7 +397,7 @@ class Versions:
         return next((each.row_end for each in self.layouts(name)[-1:] if each.row_end <= time_us), 0)
 
 
-def _needs_before(history: layouts.TableHistory) -> bool:
+def _needs_before(history: TableHistory) -> bool:
     return not all(each.rowid for each in history.layouts)
 
 
