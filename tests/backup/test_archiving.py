@@ -80,11 +80,13 @@ def test_random_archives(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, seed: 
     monkeypatch.setattr("fauna.backup.archive._LISTING_US", 300_000)
     notes, retention_s = [], 0.5
     with closing(Workload(tmp_path / "data", 2, seed)) as workload:
-        if seed == 1:  # concurrent clients make the test ten times longer
+        if seed == 1:
             workload.stop()
         source = workload.instance.backups.source
         archive = Archive(source, Folder(target), secret, retention_s)
         while len(notes) < 30 or manifests.read(target, secret)[0].taken[0].number == 1:
+            if len(notes) == 10:  # with concurrent clients, every full copy would take longer than the last
+                workload.stop()
             workload.commit(dice, dice.randrange(1, 4))
             notes.append(workload.note())
             if dice.random() < 0.05:
@@ -156,6 +158,7 @@ def test_a_restore_while_its_files_are_merged(db: Database, tmp_path: Path, monk
 
 def test_a_copy_when_a_restore_would_be_slow(db: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(upkeep, "_REPLAY_S_MAX", 0.001)
+    monkeypatch.setattr("fauna.backup.archive._LISTING_US", 0)  # as with rare runs
     with closing(archive_of(db, target := tmp_path / "archive")) as archive:
         assert grow(db, archive, 8).taken.kind == "blocks", "the increments are small beside the copy"
         db.execute("INSERT INTO t (v) VALUES (%s)", (random.Random(1).randbytes(30_000).hex(),))

@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from fauna.cluster.local.ports import free_ports
+from tests.harness.forking import end_with_parent
 
 BUCKET = "backups"
 MISSING = "SeaweedFS is not installed: tools/test_servers.sh seaweedfs installs it with micromamba"
@@ -53,7 +54,7 @@ def started(directory: Path) -> Iterator[S3Server]:
     ]  # fmt: skip
     environment = {"HOME": str(directory), "WEED_MASTER_VOLUME_GROWTH_COPY_1": "1"}
     with (directory / "log").open("wb") as log:
-        process = subprocess.Popen(command, cwd=directory, env=environment, stdout=log, stderr=log)
+        process = subprocess.Popen(command, cwd=directory, env=environment, stdout=log, stderr=log, preexec_fn=end_with_parent)
     try:
         server = S3Server(ports["s3.port"], {"AWS_ACCESS_KEY_ID": key_id, "AWS_SECRET_ACCESS_KEY": secret})
         _create_bucket(server, ports["filer.port"], process, directory / "log")

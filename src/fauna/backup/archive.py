@@ -125,11 +125,12 @@ class Archive:
                 return _Prepared(partial(upkeep.with_merged, runs=runs, elements=merge(runs, files, watcher)))
 
             self._start("merging", merged, files, _RETRY_S)
+        elif self._may("a full copy") and upkeep.is_copy_due(manifest, self._retention_us):
+            self._start("a full copy", partial(self._copied, files, watcher), files, _COPY_RETRY_S)
+        # This comes last, because it is due after every run if those are rare.
         elif self._may("deleting old files") and manifest.newest_us >= self._listed_us + _LISTING_US:
             self._listed_us = manifest.newest_us
             self._start("deleting old files", partial(self._swept, writer.sweeper()), files, _RETRY_S)
-        elif self._may("a full copy") and upkeep.is_copy_due(manifest, self._retention_us):
-            self._start("a full copy", partial(self._copied, files, watcher), files, _COPY_RETRY_S)
 
     def _may(self, what: str) -> bool:
         return time.monotonic() >= self._not_before_s.get(what, 0.0)
