@@ -397,8 +397,8 @@ export default {
   "This page shows the backups of the query node that serves it, on that node's disk.":
     "本页面显示提供本页面的查询节点在其磁盘上的备份。",
   "Back up now": "立即备份",
-  "Continuous archiving is off. Set archive_target in faunadb.toml to back up every minute.":
-    "持续归档未开启。在 faunadb.toml 中设置 archive_target 即可每分钟备份一次。",
+  "Continuous archiving is off. Set archive_target in faunadb.toml to back up continuously.":
+    "持续归档未开启。在 faunadb.toml 中设置 archive_target 即可持续备份。",
   "Backup directory on the server": "服务器上的备份目录",
   Show: "查看",
   "This server has taken no backup since it started. Name a directory to see an earlier backup, or to take one.":

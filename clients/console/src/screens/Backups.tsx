@@ -160,7 +160,7 @@ export default function Backups() {
     <Page title={t("Backups")}>
       {!archive.target && (
         <Notice kind="warning">
-          {t("Continuous archiving is off. Set archive_target in faunadb.toml to back up every minute.")}
+          {t("Continuous archiving is off. Set archive_target in faunadb.toml to back up continuously.")}
         </Notice>
       )}
       {loaded.value
