@@ -232,8 +232,9 @@ class Settings:
         low=0, high=365 * DAY_S,
     )  # fmt: skip
     archive_retention: int = _setting(
-        30, "days", "how long the automatic backup keeps the files of earlier times; 0 means forever", low=0, high=36_500
-    )
+        0, "days", "how long the automatic backup keeps the files of earlier times; 0: every moment stays restorable",
+        low=0, high=36_500,
+    )  # fmt: skip
     restore_if_empty: bool = _setting(
         False, "on/off", "let `faunadb serve` restore the backup in archive_target, if there is one, into an empty data directory"
     )

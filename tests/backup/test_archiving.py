@@ -200,6 +200,24 @@ def test_retention_waits_for_the_archive(tmp_path: Path) -> None:
     assert (count_in(tmp_path / "restored", "orders"), count_in(tmp_path / "restored", "sessions")) == (2, 2)
 
 
+@pytest.mark.parametrize("is_pruned", [False, True])
+def test_default_expiry_loses_nothing(db: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_pruned: bool) -> None:
+    monkeypatch.setattr(upkeep, "_KEPT_IF_REPLACED_US", 0)
+    with closing(archive_of(db, target := tmp_path / "archive", Settings().archive_retention)) as archive:
+        first = grow(db, archive, 1).taken
+        db.execute("DELETE FROM t")
+        archive.add()
+        if is_pruned:
+            db.execute("ALTER TABLE t SYSTEM_VERSIONING_RETENTION = '1 second'")
+            time.sleep(1.1)
+            assert list(db.query("CALL fauna.prune()"))
+        monkeypatch.setattr(upkeep, "is_copy_due", lambda manifest, retention_us: True)
+        grow(db, archive, 4)
+    assert (manifests.read(target, None)[0].taken[0].number == 1) == is_pruned
+    restored(target, tmp_path / "restored", AtTime(first.at_us))
+    assert count_in(tmp_path / "restored") == 1
+
+
 def test_expiry_removes_pruned_values(db: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     db.execute("ALTER TABLE t SYSTEM_VERSIONING_RETENTION = '1 second'")
     with closing(archive_of(db, target := tmp_path / "archive", 1e-6)) as archive:

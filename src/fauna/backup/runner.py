@@ -104,7 +104,7 @@ class Subject(Protocol):
         """Add a run; raise FaunaError, leaving the earlier runs intact, if that fails."""
 
     def archive(self, target: Store, secret: Secret | None, watcher: Watcher, retention_s: float) -> Added:
-        """Add a scheduled run like `take`, and let those that are older than `retention_s` expire, unless that is 0."""
+        """Add a scheduled run like `take`, and let those that are older than `retention_s` expire. With 0, no moment is lost."""
 
     def archived(self, target: Store, secret: Secret | None) -> Added | None:
         """Return the latest run of the scheduled backup if no other is due, and otherwise None."""

@@ -12,13 +12,14 @@ from typing import Final
 
 from fauna.backup.manifest import BLOCKS, FULL, Element, Manifest, Taken
 from fauna.backup.restorable import covers, restorable
-from fauna.backup.target import kind_and_number
+from fauna.backup.target import is_tagged, kind_and_number
 
 MINUTE_US: Final = 60_000_000
 _HOUR_US: Final = 60 * MINUTE_US
 _DAY_US: Final = 24 * _HOUR_US
 _MERGED_BYTES_MAX: Final = 8 << 20  # merging a larger run saves a request, which costs less than sending the run again
 _KEPT_FOR_READERS_US: Final = 10 * MINUTE_US
+_KEPT_IF_REPLACED_US: Final = 30 * _DAY_US  # they make restores of recent times faster, and survive damage to a later copy
 # What a restore applies in about a second on a slow machine.
 _BLOCKS_PER_S: Final = 5_000
 _CONTENT_PER_S: Final = 5 << 20
@@ -73,16 +74,27 @@ def is_copy_due(manifest: Manifest, retention_us: int) -> bool:
 
 
 def without_expired(manifest: Manifest, retention_us: int, unusable: Collection[str]) -> Manifest:
-    """Return the manifest from the latest usable full copy that is older than the retention period, which 0 makes endless."""
-    for place in reversed(range(1, len(manifest.taken))) if retention_us else ():
+    """Return the manifest from the latest usable full copy that is older than the retention period.
+
+    With a period of 0, only a copy from which every earlier moment can be restored in full replaces the runs before it.
+    """
+    age_us = retention_us or _KEPT_IF_REPLACED_US
+    for place in reversed(range(1, len(manifest.taken))):
         run = manifest.taken[place]
-        if run.kind == FULL and run.at_us <= manifest.newest_us - retention_us:
+        if run.at_us <= manifest.newest_us - age_us and run.kind == FULL and (retention_us or _has_all_history(run)):
             shortened = _beginning_at(manifest, place)
             if covers(restorable(shortened, lambda each: each.file not in unusable), run.at_us, run.at_us) and not any(
                 each.file in unusable for each in run.elements
             ):
                 return shortened
     return manifest
+
+
+def _has_all_history(run: Taken) -> bool:
+    """Return whether a run's copies have their whole chains, unpruned. The entry of an untagged file may not record pruning."""
+    return all(
+        each.first == 1 and not each.pruned_until_us and is_tagged(each.file) for each in run.elements if each.kind == FULL
+    )
 
 
 def _beginning_at(manifest: Manifest, place: int) -> Manifest:
