@@ -8,6 +8,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, cast
@@ -21,6 +22,7 @@ from fauna.execute.engine import configure
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
+from fauna.shard.sqlite.history.versions import Versions
 from fauna.txn.retention import Pruner
 from fauna.verification.verify import Request, verify
 from tests.unit.session.history.moments import DAY_US, later, now
@@ -528,6 +530,23 @@ def test_compaction_shrinks_the_files_beside_writers(tmp_path: Path, kind: str, 
     if not key:
         assert cli.main(["compact", "--data", str(data), "--json"]) == 0
         assert json.loads(capsys.readouterr().out)["shards"][0]["bytes_after"] < 1_500_000
+
+
+def test_pruning_holds_only_a_part_of_the_expired_versions_at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    sizes, forget = [], Versions.forget
+    monkeypatch.setattr("fauna.shard.sqlite.chain.pruning._ROUND_BYTES", 1 << 20)
+    monkeypatch.setattr(
+        Versions, "forget", lambda self, *given, **more: (sizes.append(self.file.used_bytes()), forget(self, *given, **more))
+    )
+    with closing(opened(tmp_path / "data", 1)) as node:
+        session = connect(node)
+        ask(session, "CREATE DATABASE shop SYSTEM_VERSIONING_RETENTION = '1 day'")
+        ask(session, "CREATE TABLE shop.t (id INT PRIMARY KEY, n INT, v BLOB) SELECT 1 id, 0 n, REPEAT('x', 8000) v")
+        for _ in range(1_000):
+            ask(session, "UPDATE shop.t SET n = n + 1")
+        later(node, 2)
+        assert pruned(session) == {"shop.t": 1_001}
+    assert max(sizes) < 2_000_000
 
 
 # ── a reader that is admitted just before the horizon moves ──

@@ -37,6 +37,8 @@ if TYPE_CHECKING:
 
 LOCK_WAIT_S: Final = 5.0
 """The time that a batch waits for the file's lock. It then fails with error 1205 and is retried later."""
+_FIRST_ROUND_MAX: Final = 128  # blocks
+_ROUND_BYTES: Final = 16 << 20
 READ: Final = "SELECT name, until_us, height, looked, changes FROM fauna_pruned"
 _PUT: Final = "INSERT OR REPLACE INTO fauna_pruned VALUES (?1, ?2, ?3, ?4, ?5)"
 
@@ -63,6 +65,7 @@ class Pruning:
         self._shard = shard
         self._running = threading.Lock()
         self._writing = threading.Lock()
+        self._round_blocks = _FIRST_ROUND_MAX
         self._known: dict[str, Pruned] = {}
         for name, until_us, height, looked, changes in connection.execute(READ):
             self._known[str(name)] = Pruned(int(until_us), int(height), int(looked), int(changes))
@@ -89,40 +92,59 @@ class Pruning:
         `stop` is polled and `rest` is called between transactions. `watch` cancels the wait for the file's lock; a timeout of
         that wait is error 1205.
         """
-        from fauna.shard.sqlite.chain.pruning_batch import next_batch
-
         pruned: dict[str, int] = {}
         with held(self._running, stop) as alone:
             if not alone:
                 return pruned
             heights = self._heights(limits)
-            if heights:
-                last = max(heights.values())
-                # Row versions are built from blocks, so index these while they are still complete.
-                for name, height in heights.items():
-                    self._shard.past.versions.prepare_pruning(name, height, limits[name], stop)
-                at = min(self.looked(name) for name in heights) + 1
-                part, wanted = 0, {name: range(self.looked(name) + 1, height + 1) for name, height in heights.items()}
-                while at <= last and not stop():
-                    with self.paused(stop) as may_write, self._shard.rewriting.alone(stop) as is_alone:
-                        if not (may_write and is_alone):
-                            return pruned
-                        with self._shard.reading() as connection:
-                            batch = next_batch(connection, at, part, wanted)
-                        at, part = batch.last + 1, batch.next_part
-                        self._write(batch, heights, watch, finished=at > last)
-                    for name, (changes, _, _) in batch.found.items():
-                        pruned[name] = pruned.get(name, 0) + changes
-                    if at <= last:
-                        rest()
-                self._pack(last, stop, rest, watch)
-                for name in heights:
+            end, last = min(map(self.looked, heights), default=0), max(heights.values(), default=0)
+            while end < last and not stop():
+                end += self._round_blocks
+                some = {name: min(height, end) for name, height in heights.items() if self.looked(name) < min(height, end)}
+                self._index(some, limits, stop)
+                self._remove(some, pruned, stop, rest, watch)
+                for name in some:
                     if not stop():
                         self._shard.past.versions.forget(name, self._known[name].until_us, stop=stop)
+            self._round_blocks = min(self._round_blocks, _FIRST_ROUND_MAX)
+            if heights:
+                self._pack(last, stop, rest, watch)
             for name, limit in limits.items():
                 if not stop() and self._known.get(name, Pruned()).changes:
                     self._shard.past.versions.forget_if_dropped(name, limit, stop)
         return pruned
+
+    def _index(self, heights: Mapping[str, int], limits: Mapping[str, int], stop: Callable[[], bool]) -> None:
+        """Index a round's blocks while they are still complete, and adapt the next round's length.
+
+        The index holds the round's expired versions uncompressed, so a round should add no more than it had before."""
+        versions = self._shard.past.versions
+        before = versions.file.used_bytes()
+        for name, height in heights.items():
+            versions.prepare_pruning(name, height, limits[name], stop)
+        added, allowed = versions.file.used_bytes() - before, max(before, _ROUND_BYTES)
+        self._round_blocks = max(min(4 * self._round_blocks, self._round_blocks * allowed // max(added, 1)), 1)
+
+    def _remove(
+        self, heights: Mapping[str, int], pruned: dict[str, int], stop: Callable[[], bool], rest: Callable[[], None],
+        watch: Watch | None,
+    ) -> None:  # fmt: skip
+        """Prune each table up to its block, and add the number of its changes to `pruned`."""
+        from fauna.shard.sqlite.chain.pruning_batch import next_batch
+
+        at, last = min(map(self.looked, heights), default=0) + 1, max(heights.values(), default=0)
+        part, wanted = 0, {name: range(self.looked(name) + 1, height + 1) for name, height in heights.items()}
+        while at <= last and not stop():
+            with self.paused(stop) as may_write, self._shard.rewriting.alone(stop) as is_alone:
+                if not (may_write and is_alone):
+                    return
+                with self._shard.reading() as connection:
+                    batch = next_batch(connection, at, part, wanted)
+                at, part = batch.last + 1, batch.next_part
+                self._write(batch, heights, watch, finished=at > last)
+            for name, (changes, _, _) in batch.found.items():
+                pruned[name] = pruned.get(name, 0) + changes
+            rest()
 
     def paused(self, stop: Callable[[], bool]) -> contextlib.AbstractContextManager[bool]:
         """Keep other threads from pruning any block. The context's value is False if `stop` returned true first."""

@@ -75,6 +75,10 @@ class VersionsFile:
         with self._lock, translated(), engine_transaction(self._connection):
             yield self._connection
 
+    def used_bytes(self) -> int:
+        [(pages,)], [(free,)], [(size,)] = [self.rows(f"PRAGMA {each}") for each in ("page_count", "freelist_count", "page_size")]
+        return int((pages - free) * size)
+
     def clear(self) -> None:
         with self.writing() as connection:
             for (name,) in connection.execute("SELECT name FROM sqlite_schema WHERE type = 'table'").fetchall():
