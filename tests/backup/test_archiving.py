@@ -16,7 +16,6 @@ from fauna.backup import manifest as manifests
 from fauna.backup import run_index, upkeep
 from fauna.backup.archive import Archive
 from fauna.backup.create import Completed, take
-from fauna.backup.errors import BackupError
 from fauna.backup.progress import Step
 from fauna.backup.restorable import covers
 from fauna.backup.restore import AtTime, restore
@@ -231,7 +230,6 @@ def test_expiry_removes_pruned_values(db: Database, tmp_path: Path, monkeypatch:
         last = grow(db, archive, 6)
     take(node_of(db).backups.source, target)
     assert not (target / first.elements[0].file).exists() and verify(target, configure).problems == []
-    with pytest.raises(BackupError, match="cannot be restored"):
-        restored(target, tmp_path / "restored", AtTime(first.at_us))
+    assert restored(target, tmp_path / "first", AtTime(first.at_us)).inexact and count_in(tmp_path / "first") == 0
     restored(target, tmp_path / "restored", AtTime(last.taken.at_us))
     assert count_in(tmp_path / "restored") == 6

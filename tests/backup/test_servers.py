@@ -16,10 +16,9 @@ import pytest
 from fauna import database
 from fauna.backup import manifest as manifests
 from fauna.backup.create import take
-from fauna.backup.errors import BackupError
 from fauna.backup.restore import AtTime
 from fauna.backup.verify import verify
-from fauna.clock import HybridClock, shown
+from fauna.clock import HybridClock
 from fauna.database import Database
 from fauna.execute.engine import configure
 from fauna.session.instance.instance import Instance
@@ -313,7 +312,7 @@ def test_shards_that_were_added(db: Database, shards: int, tmp_path: Path) -> No
 
 
 def test_what_retention_has_removed(db: Database, tmp_path: Path) -> None:
-    """Blocks that were pruned before the backup had them are made up for by a copy; moments among them are refused."""
+    """Blocks that were pruned before the backup had them are made up for by a copy; moments among them are exact for other tables."""
     db.execute("CREATE TABLE t (id INT PRIMARY KEY) SYSTEM_VERSIONING_RETENTION = '1 day'")
     node, target = node_of(db), tmp_path / "backup"
     db.execute("INSERT INTO t VALUES (1), (2), (3), (4)")
@@ -328,11 +327,11 @@ def test_what_retention_has_removed(db: Database, tmp_path: Path) -> None:
     node.chain.retention = Retention(lambda: node.storage.shards, lambda: node.storage.catalog, clock)
     db.query("CALL fauna.prune()")
     completed = take(node.backups.source, target)
-    second, (earlier, later) = completed.taken, completed.restorable
-    assert second.kind == "full" and "retention removed changes" in completed.warning
+    second, (earlier, later) = completed.taken, completed.exact
+    assert second.kind == "full" and "may not be restored exactly" in completed.warning
     assert first.at_us <= earlier.until_us < between < later.since_us <= later.until_us == second.at_us
     assert [row.problem != "" for row in db.query("CALL fauna.backup_runs(%s)", (str(target),))] == [False, True]
-    assert len(list(db.query("CALL fauna.backup_periods(%s)", (str(target),)))) == 2
+    assert len(list(db.query("CALL fauna.backup_periods(%s)", (str(target),)))) == 1
     third = take(node.backups.source, target)
     assert third.taken.kind == "blocks" and not third.warning
     verified = verify(target, configure)
@@ -342,8 +341,5 @@ def test_what_retention_has_removed(db: Database, tmp_path: Path) -> None:
         assert differences(content(found), before) == []
     restored(target, tmp_path / "second", AtTime(second.at_us))
     assert sorted(rows_of(tmp_path / "second", "SELECT id FROM t")) == [(n,) for n in range(3, 9)]
-    with pytest.raises(BackupError, match="retention removed changes before they were backed up.* can restore"):
-        restored(target, tmp_path / "between", AtTime(between))
-    with database.connect(path=tmp_path / "second", database="shop") as later:  # as that message advises
-        later.execute("FLASHBACK TABLE orders TO TIMESTAMP %s", (shown(between),))
-    assert rows_of(tmp_path / "second", "SELECT id FROM orders") == [(1,)]
+    assert [each.table for each in restored(target, tmp_path / "between", AtTime(between)).inexact] == ["t"]
+    assert rows_of(tmp_path / "between", "SELECT id FROM orders") == [(1,)]

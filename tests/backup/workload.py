@@ -15,6 +15,7 @@ from fauna import database
 from fauna.backup.restore import LATEST, Restored, Until, restore
 from fauna.database import Database
 from fauna.link.exceptions import Error
+from fauna.session.after_restore import amend
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 
@@ -200,7 +201,7 @@ def opens(directory: Path) -> None:
 
 
 def restored(source: Path, data: Path, until: Until = LATEST, **options: Any) -> Restored:
-    return restore(source, Settings(data=data), opens, until=until, **options)
+    return restore(source, Settings(data=data), opens, until=until, amend=amend, **options)
 
 
 @contextlib.contextmanager

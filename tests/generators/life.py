@@ -17,12 +17,9 @@ from dataclasses import dataclass
 from hashlib import sha256
 from pathlib import Path
 
-import pytest
-
 from fauna import database
 from fauna.backup import verify as backups
 from fauna.backup.create import Completed, take
-from fauna.backup.errors import BackupError
 from fauna.backup.restorable import covers
 from fauna.backup.restore import AtTime
 from fauna.clock import HybridClock, shown
@@ -219,14 +216,15 @@ class Life:
         return take(self.node.backups.source, self.backup, full=self.dice.random() < 0.2)
 
     def restore(self) -> None:
-        spans = self.back_up().restorable
+        spans = self.back_up().exact
         for moment in self.dice.sample(self.moments, min(len(self.moments), 1)):
             if covers(spans, moment.time_us, moment.time_us):
                 self.must_restore(moment)
             else:
-                with pytest.raises(BackupError, match="retention removed changes"):
-                    restored(self.backup, self.path / "restored", AtTime(moment.time_us))
-                self.done["restores refused"] += 1
+                result = restored(self.backup, target := self.path / "restored", AtTime(moment.time_us))
+                self.must_verify(target)
+                shutil.rmtree(target)
+                self.done["inexact restores" if result.inexact else "restores through pruned blocks"] += 1
 
     def must_restore(self, moment: Moment) -> None:
         target = self.path / "restored"

@@ -9,7 +9,7 @@ Invariants
     only if it is still the one that the run began with, so two writers never mix their runs.
   - A file is deleted only after a manifest that no longer lists it is durable.
   - All shards are restored to one time of the hybrid logical clock, and so to one instant. The chain is restored unchanged,
-    block by block.
+    block by block. A table that retention has made inexact is named in the result.
   - A run adds nothing that does not match the chain. `restorable.py` alone decides which times can be restored.
   - A backup contains only durable commits. A run that would continue it with a different chain is refused.
   - Memory holds only one chunk, or one block's changes up to a limit; larger blocks go to a temporary file.

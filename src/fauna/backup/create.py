@@ -23,7 +23,7 @@ from fauna.backup.errors import BackupError, Damaged, NoBackup
 from fauna.backup.manifest import BLOCKS, FULL, KEYS, Element, Manifest, Stored, Taken, shown_utc
 from fauna.backup.new_files import NewFiles
 from fauna.backup.progress import Step, Watcher, unwatched
-from fauna.backup.restorable import Span, covers, restorable
+from fauna.backup.restorable import INEXACT, Span, covers, restorable
 from fauna.backup.secrets import Secret
 from fauna.backup.shard_files import OpenDatabase, Shard
 from fauna.backup.target import is_tagged, kind_and_number, locked, must_be_free, must_be_outside, new_tag, store_of, writing
@@ -41,18 +41,19 @@ class Completed:
 
     taken: Taken
     restorable: list[Span]
+    exact: list[Span]
     since_us: int
 
     @property
     def warning(self) -> str:
-        """Return a warning if some of the run's times cannot be restored, or ""."""
-        if covers(self.restorable, self.since_us, self.taken.at_us):
+        """Return a warning if some of the run's times cannot be restored for all tables, or ""."""
+        if covers(self.exact, self.since_us, self.taken.at_us):
             return ""
-        since = f" Every time from {shown_utc(self.restorable[-1].since_us)} can." if self.restorable else ""
-        return (
-            f"of the times since {shown_utc(self.since_us)}, some cannot be restored, because retention removed changes before "
-            f"they were backed up or files of the backup are missing.{since} With archive_target, retention waits for the backup"
-        )
+        times = f"some of the times since {shown_utc(self.since_us)}"
+        if covers(self.restorable, self.since_us, self.taken.at_us):
+            return f"for {times}, {INEXACT}. With archive_target, retention waits for the backup"
+        since = f". Every time from {shown_utc(self.restorable[-1].since_us)} can" if self.restorable else ""
+        return f"{times} cannot be restored, because files of the backup are missing{since}"
 
 
 def take(
@@ -177,10 +178,11 @@ class BackupWriter:
             self.is_current = False
             self._stored = manifests.write(self._store, self._stored, grown, of_archive=self._scheduled)
             self.is_current, self._number = True, self._number + 1
-        return Completed(taken, self._restorable(grown), base.newest_us if base.taken else grown.oldest_us)
+        since_us = base.newest_us if base.taken else grown.oldest_us
+        return Completed(taken, self._restorable(grown, exact=False), self._restorable(grown, exact=True), since_us)
 
-    def _restorable(self, manifest: Manifest) -> list[Span]:
-        return restorable(manifest, lambda element: element.file not in self.unusable)
+    def _restorable(self, manifest: Manifest, *, exact: bool) -> list[Span]:
+        return restorable(manifest, lambda element: element.file not in self.unusable, exact=exact)
 
     def _write_run(self, base: Manifest, files: NewFiles, elements: list[Element], watcher: Watcher, *, full: bool) -> Taken:
         with contextlib.ExitStack() as pause:
@@ -188,7 +190,7 @@ class BackupWriter:
                 pause.enter_context(self._without_pruning(watcher))
             for shard in self._source.shards():
                 full |= self._lacks_pruned_blocks(base, shard)
-            full |= not base.taken or not covers(self._restorable(base), base.newest_us, base.newest_us)
+            full |= not base.taken or not covers(self._restorable(base, exact=True), base.newest_us, base.newest_us)
             if full:
                 if self._scheduled:
                     pause.enter_context(self._without_pruning(watcher))

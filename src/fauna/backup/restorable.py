@@ -1,7 +1,8 @@
 """The times to which a backup can restore a database. Pure.
 
 A shard is restored from a copy, or from nothing, by applying the blocks after it. That ends at the first block which is in no
-file, or whose changes retention had removed before they were backed up. A time can be restored if that holds for every shard.
+file. A time can be restored if that holds for every shard. It is certain to be `exact` for all tables unless retention had
+pruned one of those blocks before it was backed up.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from typing import Final, NamedTuple
 
 from fauna.backup.manifest import BLOCKS, FULL, KEYS, Element, Manifest, shown_utc
 
+INEXACT: Final = "tables that retention has pruned may not be restored exactly; the others are"
 _SHOWN_MAX: Final = 8
 
 
@@ -42,33 +44,33 @@ class ShardFiles:
         candidates = (*self._blocks[max(place - 1, 0) : place], *self.copies)
         return next((each for each in candidates if each.first <= height <= each.last), None)
 
-    def spans(self, oldest_us: int, newest_us: int) -> list[Span]:
+    def spans(self, oldest_us: int, newest_us: int, exact: bool) -> list[Span]:
         """Return the shard's restorable periods within those of the backup."""
         starts = [(0, oldest_us), *[(each.last, each.last_us) for each in self.copies]]
         ends = [*[each.last_us for each in self.copies], newest_us]
         return merged(
-            Span(max(time_us, oldest_us), self._reach_us(height, time_us if height else 0, end_us))
+            Span(max(time_us, oldest_us), self._reach_us(height, time_us if height else 0, end_us, exact))
             for (height, time_us), end_us in zip(starts, ends, strict=True)
         )
 
-    def _reach_us(self, height: int, time_us: int, end_us: int) -> int:
+    def _reach_us(self, height: int, time_us: int, end_us: int, exact: bool) -> int:
         """Return the time, at most `end_us`, up to which blocks can be applied after the one with this height and time."""
         while height < self._height and time_us < end_us:
             file = self.holding(height + 1)
             if file is None:  # the manifest has the time of the next block only if a file began with it
                 return min(end_us, next((each.first_us - 1 for each in self._listed if each.first == height + 1), time_us))
-            if file.pruned_until_us > time_us:
+            if exact and file.pruned_until_us > time_us:
                 return min(end_us, max(file.pruned_from_us - 1, time_us))
             height, time_us = file.last, file.last_us
         return end_us
 
 
-def restorable(manifest: Manifest, is_present: Callable[[Element], bool]) -> list[Span]:
+def restorable(manifest: Manifest, is_present: Callable[[Element], bool], *, exact: bool = False) -> list[Span]:
     """Return the periods that can be restored from the files that are present, oldest first."""
     if not all(map(is_present, manifest.elements(KEYS, 0))):
         return []
     shards = [ShardFiles(manifest, shard, is_present) for shard in range(manifest.shards)]
-    return reduce(_common, [each.spans(manifest.oldest_us, manifest.newest_us) for each in shards])
+    return reduce(_common, [each.spans(manifest.oldest_us, manifest.newest_us, exact) for each in shards])
 
 
 def merged(spans: Iterable[Span]) -> list[Span]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain, islice, takewhile
@@ -25,10 +26,12 @@ from fauna.backup.blocks import check_size_and_hash, opened, stored_blocks
 from fauna.backup.errors import BackupError, Damaged, Missing
 from fauna.backup.manifest import BLOCKS, Element, Manifest, shown_utc
 from fauna.backup.progress import Step, Watcher, unwatched
+from fauna.backup.pruned_tables import InexactTable, inexact_tables, refill
 from fauna.backup.restorable import ShardFiles, Span, covers, restorable, shown_spans
 from fauna.backup.row_keys import restore_keys
 from fauna.backup.secrets import Key, Secret
 from fauna.backup.target import store_of
+from fauna.catalog.schema import Catalog
 from fauna.catalog.sqlite import store
 from fauna.chain.encoding import Malformed, decode_header
 from fauna.clock import SystemClock, shown
@@ -42,7 +45,9 @@ from fauna.shard.identity import identify
 from fauna.shard.reading_blocks import Changes, DoesNotFit
 from fauna.shard.sqlite import copying
 from fauna.shard.sqlite.chain.blocks import BlockReader
-from fauna.shard.sqlite.chain.replay import Replay
+from fauna.shard.sqlite.chain.gaps import record_gaps
+from fauna.shard.sqlite.chain.replay import Gap, Replay
+from fauna.shard.sqlite.history.versions_file import versions_file
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.shard.sqlite_files import connect
 from fauna.stores.location import Location
@@ -88,6 +93,8 @@ class Restored:
     heights   the height of each shard's latest block
     changes   the number of row changes applied
     prepared  transactions that were prepared when a file was copied; those that committed later are restored
+    pruned    the physical names of the tables whose applied changes were partly pruned
+    inexact   the tables that are therefore not as they were at the instant
     shredded  the list of destroyed keys that was applied, or None
     """
 
@@ -95,17 +102,21 @@ class Restored:
     heights: tuple[int, ...]
     changes: int
     prepared: int
+    pruned: frozenset[str]
+    inexact: tuple[InexactTable, ...]
     shredded: ShreddedKeys | None = None
 
 
 def restore(
     location: Location, target: Settings, finish: Callable[[Path], None], secret: Secret | None = None, *,
     until: Until = LATEST, shredded: Path | None = None, watcher: Watcher = unwatched,
+    amend: Callable[[Settings, Restored], None] = lambda settings, restored: None,
 ) -> Restored:  # fmt: skip
     """Create a data directory from the backup at `location`.
 
     target    the directory and its key
     finish    called with the complete directory before it is renamed
+    amend     called after `finish` if pruned changes were applied. `LATEST` is restored exactly or refused
     shredded  a list of destroyed keys to apply in addition to the backup's own
 
     After BackupError or an error from `finish`, the target is unchanged. Damaged means that a backup file is corrupt.
@@ -118,8 +129,10 @@ def restore(
         if not manifest.head(shard)[0]:
             raise Damaged(f"'{source}': shard {shard} is missing from the backup")
     is_present = manifests.presence(source)
-    if not isinstance(until, AtBlock):
-        _check_time(source, manifest, key, is_present, until.time_us if isinstance(until, AtTime) else manifest.newest_us)
+    if isinstance(until, AtTime):
+        _check_time(source, manifest, key, is_present, until.time_us)
+    elif isinstance(until, Latest):
+        _check_time(source, manifest, key, is_present, manifest.newest_us, exact=True)
     unfinished = staging_directory(data)
     _clear(unfinished)
     directory = open_directory(unfinished, target.key)
@@ -138,6 +151,8 @@ def restore(
     finally:
         directory.close()
     finish(unfinished)
+    if restored.pruned:
+        amend(replace(target, data=unfinished), restored)
     try:
         publish(unfinished, data)
         (data / MARK).unlink()
@@ -178,17 +193,25 @@ def _check_block(manifest: Manifest, until: Until) -> None:
         raise BackupError(f"the backup has no block {until.height} of shard {until.shard}: it contains blocks 1 to {last}")
 
 
-def _check_time(source: Store, manifest: Manifest, key: Key | None, is_present: Callable[[Element], bool], time_us: int) -> None:
+def _check_time(
+    source: Store,
+    manifest: Manifest,
+    key: Key | None,
+    is_present: Callable[[Element], bool],
+    time_us: int,
+    *,
+    exact: bool = False,
+) -> None:
     """Raise BackupError, with the cause and the periods that can be restored, unless the time is in one."""
     if not manifest.oldest_us <= time_us <= manifest.newest_us:
         raise BackupError(
             f"the backup covers {Span(manifest.oldest_us, manifest.newest_us)}: {shown_utc(time_us)} is outside that range"
         )
-    spans = restorable(manifest, is_present)
+    spans = restorable(manifest, is_present, exact=exact)
     if covers(spans, time_us, time_us):
         return
     refusal = f"{shown_utc(time_us)} cannot be restored. The backup can restore {shown_spans(spans)}"
-    if covers(restorable(manifest, lambda element: True), time_us, time_us):
+    if covers(restorable(manifest, lambda element: True, exact=exact), time_us, time_us):
         lacking = next(each for run in manifest.taken for each in run.elements if not is_present(each))
         try:
             with opened(source, lacking, manifest.database, key):
@@ -200,10 +223,7 @@ def _check_time(source: Store, manifest: Manifest, key: Key | None, is_present: 
         for height in [each.first - 1 for each in manifest.elements(BLOCKS, shard) if each.first > 1]:
             if files.holding(height) is None:
                 raise Damaged(f"block {height} of shard {shard} is missing from the backup, so {refusal}")
-    raise BackupError(
-        f"retention removed changes before they were backed up, so {refusal}. For the tables that keep their history, restore "
-        f"a later time and run FLASHBACK TABLE … TO TIMESTAMP"
-    )
+    raise Damaged(refusal)
 
 
 class _RestoreRun:
@@ -221,6 +241,8 @@ class _RestoreRun:
         self._files = [ShardFiles(manifest, shard, is_present) for shard in range(manifest.shards)]
         self._changes = 0
         self._prepared = 0
+        self._pruned: set[str] = set()
+        self._inexact: dict[tuple[str, str], dict[int, int]] = {}
 
     def run(self, until: Until) -> Restored:
         time_us = self._time(until)
@@ -228,22 +250,23 @@ class _RestoreRun:
         for shard, height in enumerate(heights):
             if height:
                 copying.complete(self._directory.shard_file(shard))
-        shards = self._shards()
+        catalog = self._catalog()
+        shards = catalog.slots.shards
         for shard in range(shards, len(heights)):
             self._directory.remove_shard_file(shard)  # it was added later
         for shard in range(shards):
             if row_versions.is_pruned(path := self._directory.shard_file(shard)):
                 row_versions.build(path, self._watcher)
         sync_directory(self._directory.path)
-        return Restored(time_us, tuple(heights[:shards]), self._changes, self._prepared)
+        inexact = inexact_tables(catalog, self._inexact)
+        return Restored(time_us, tuple(heights[:shards]), self._changes, self._prepared, frozenset(self._pruned), inexact)
 
-    def _shards(self) -> int:
-        """Return the number of shards in the restored catalog."""
+    def _catalog(self) -> Catalog:
         connection = connect(self._directory.shard_file(0))
         try:
             meta: list[Any] = connection.execute(store.LOAD_META).fetchall()
             entries: list[Any] = connection.execute(store.LOAD_ENTRIES).fetchall()
-            return store.load(meta[0], entries).slots.shards
+            return store.load(meta[0], entries)
         finally:
             connection.close(True)
 
@@ -276,19 +299,48 @@ class _RestoreRun:
         if copies:
             self._unpack(copies[-1], path)
             self._prepared += copying.drop_transient_state(path)
+        gaps: dict[str, Gap] = {}
         shard = open_shard(self._directory, number)
         try:
             identify(shard, self._manifest.database, number)
             expected = copies[-1].last if copies else 0
             if shard.height != expected:
                 raise Damaged(f"the copy of shard {number} ends with block {shard.height}; expected block {expected}")
-            self._apply(shard, time_us)
+            self._apply(shard, time_us, gaps)
+            self._refill(shard, time_us, {name: gap for name, gap in gaps.items() if not gap.is_closed})
             shard.sync()
-            return shard.height
+            height = shard.height
         except StartError as problem:
             raise Damaged(str(problem)) from None
         finally:
             shard.close()
+        if gaps:
+            self._pruned.update(gaps)
+            with closing(connect(path)) as connection:
+                record_gaps(connection, gaps)
+        return height
+
+    def _refill(self, shard: SqliteShard, time_us: int, gaps: dict[str, Gap]) -> None:
+        """Take the rows of tables with pruned changes from the next copy, and note which are not exact."""
+        copy = next((each for each in self._files[shard.number].copies if each.last_us > time_us), None)
+        filled: dict[str, int] = {}
+        if gaps and copy is not None:
+            # After resharding, the later rows of a shard are those of other slots.
+            shards = next(run.shards for run in self._manifest.taken if copy in run.elements)
+            is_resharded = shards != self._catalog().slots.shards
+            path = self._directory.path / _OLD_BLOCKS
+            try:
+                self._unpack(copy, path)
+                filled = refill(Replay(shard), path, gaps, time_us, self._watcher, only_exact=is_resharded)
+            except Malformed as problem:
+                raise Damaged(f"'{self._source.shown(copy.file)}': {problem}") from None
+            finally:
+                remove_database(versions_file(path))
+                remove_database(path)
+        for name, gap in gaps.items():
+            holds, at_us = ("later", filled[name]) if name in filled else ("part", gap.time_us)
+            if filled.get(name) != time_us:
+                self._inexact.setdefault((name, holds), {})[shard.number] = at_us
 
     def _unpack(self, element: Element, path: Path) -> None:
         done = 0
@@ -302,9 +354,9 @@ class _RestoreRun:
                 self._watcher(Step(f"unpacking shard {element.shard}", done, element.content))
             check_size_and_hash(reader, element)
 
-    def _apply(self, shard: SqliteShard, time_us: int) -> None:
+    def _apply(self, shard: SqliteShard, time_us: int, gaps: dict[str, Gap]) -> None:
         """Apply blocks from successive files, up to `time_us`."""
-        replay = Replay(shard)
+        replay = Replay(shard, gaps)
         newest = self._manifest.head(shard.number)[0]
         while shard.height < newest:
             element = self._files[shard.number].holding(shard.height + 1)

@@ -83,9 +83,8 @@ def without_expired(manifest: Manifest, retention_us: int, unusable: Collection[
         run = manifest.taken[place]
         if run.at_us <= manifest.newest_us - age_us and run.kind == FULL and (retention_us or _has_all_history(run)):
             shortened = _beginning_at(manifest, place)
-            if covers(restorable(shortened, lambda each: each.file not in unusable), run.at_us, run.at_us) and not any(
-                each.file in unusable for each in run.elements
-            ):
+            spans = restorable(shortened, lambda each: each.file not in unusable, exact=True)
+            if covers(spans, run.at_us, run.at_us) and not any(each.file in unusable for each in run.elements):
                 return shortened
     return manifest
 

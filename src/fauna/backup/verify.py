@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
@@ -68,8 +68,7 @@ def verify(
     intact = verifying.intact
     if verifying.missing and set(verifying.missing) - manifests.load(source, secret).files:
         raise BackupError(f"archiving has replaced files of '{source}' while they were verified: run the command again")
-    runs = [replace(run, elements=tuple([intact.get(each.file, each) for each in run.elements])) for run in manifest.taken]
-    found.restorable = restorable(replace(manifest, taken=tuple(runs)), lambda element: element.file in intact)
+    found.restorable = restorable(manifest, lambda element: element.file in intact)
     return found
 
 
@@ -87,7 +86,7 @@ class _VerifyRun:
         self._found = found
         self._total = sum(element.size for taken in manifest.taken for element in taken.elements)
         self._done = 0
-        self.intact: dict[str, Element] = {}  # by file, with what its blocks show
+        self.intact: set[str] = set()
         self.missing: list[str] = []
 
     def all(self) -> None:
@@ -110,7 +109,7 @@ class _VerifyRun:
                     self._copy(element, known[element.shard])
                 elif element.kind == KEYS:
                     check_keys(self._source, element, self._manifest, self._key)
-                    self.intact[element.file] = element
+                    self.intact.add(element.file)
                 else:
                     self._blocks(element)
             except Damaged as problem:
@@ -217,4 +216,4 @@ class _VerifyRun:
                 f"the file ends with block {link.height} of shard {element.shard} (hash {link.hash.hex()}); "
                 f"expected block {element.last} (hash {element.head})"
             )
-        self.intact[element.file] = replace(element, pruned_from_us=link.pruned_from_us, pruned_until_us=link.pruned_until_us)
+        self.intact.add(element.file)

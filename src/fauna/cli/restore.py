@@ -23,7 +23,7 @@ import json
 import re
 import sys
 import time
-from dataclasses import replace
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -74,6 +74,7 @@ def run(args: argparse.Namespace) -> int:
     from fauna.backup.cluster.manifest import is_of_cluster
     from fauna.backup.restore import restore
     from fauna.ledger.start import finish_restore
+    from fauna.session.after_restore import amend
     from fauna.session.instance.instance import Instance
 
     until = _until(args)
@@ -112,17 +113,19 @@ def run(args: argparse.Namespace) -> int:
             until=until,
             shredded=args.shredded,
             watcher=progress_watcher(progress),
+            amend=amend,
         )
     finally:
         progress.end()
     seconds = time.monotonic() - began
+    warnings.extend(map(str, restored.inexact))
     for warning in warnings:
         print(f"faunadb restore: warning: {warning}", file=sys.stderr)
     if args.json:
         found = {
             "data": str(args.data), "at": shown_utc(restored.time_us), "time_us": restored.time_us,
             "heights": list(restored.heights), "changes_applied": restored.changes, "prepared_dropped": restored.prepared,
-            "seconds": round(seconds, 3), "warnings": warnings,
+            "seconds": round(seconds, 3), "warnings": warnings, "inexact_tables": [asdict(each) for each in restored.inexact],
         }  # fmt: skip
         if restored.shredded is not None:
             found |= {"shredded_keys": len(restored.shredded.keys), "shredded_as_of": shown_utc(restored.shredded.as_of_us)}
@@ -132,6 +135,8 @@ def run(args: argparse.Namespace) -> int:
         f"{args.data}: {len(restored.heights)} shard{'s' if len(restored.heights) > 1 else ''} as of "
         f"{shown_utc(restored.time_us)}; {restored.changes:,} row changes applied, {seconds:.1f} s"
     )
+    if restored.inexact:
+        print(f"not as of that time: {', '.join(sorted({f'{each.database}.{each.table}' for each in restored.inexact}))}")
     if restored.prepared:
         print(f"the copied files held {restored.prepared} prepared transaction branches; only those that committed are restored")
     if restored.shredded is not None:

@@ -10,7 +10,6 @@ from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite.violations import explain_violation
 from fauna.ddl.plan_ddl import plan_ddl
 from fauna.errors import SqlError
-from fauna.ledger.gaps import GapRecorder
 from fauna.ledger.state import Name, State
 from fauna.link.exceptions import from_sql_error
 from fauna.parser import ast, parse
@@ -22,6 +21,7 @@ from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.session import Session
 from fauna.shard.shard import ExclusiveTransaction, Statements, locked, waited
 from fauna.sqltypes import Ticket
+from fauna.txn.gap_recorder import GapRecorder
 from fauna.txn.history_gaps import Gaps
 
 _CONNECTION_ID: Final = (1 << 31) - 1

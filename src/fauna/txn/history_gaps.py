@@ -1,6 +1,7 @@
 """Gaps: the periods for which a table's history is not exact.
 
-A standalone database has them if it is or was a ledger, which stores them in its first shard (`fauna.ledger.gaps`).
+A standalone database has them if it is or was a ledger, or if a restore could not make a table exact. They are stored in its
+first shard (`gap_recorder`).
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ GAPS_TABLE: Final = "ledger_gaps"
 """Its rows have a table's id, the start of a gap, and the height of the block that ends it (NULL while it lasts)."""
 FIRST_COPY_US: Final = 1
 """The start of the gap that ends with a ledger's first copy. The history begins there, so the gap hides no part of it."""
-_REASON: Final = "the ledger was waiting for the table's rows from its source"
+_REASON: Final = "the ledger was waiting for the table's rows from its source, or a restore found them pruned"
 
 
 class Gap(NamedTuple):

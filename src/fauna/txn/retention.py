@@ -98,7 +98,7 @@ class Retention:
         return found
 
     def _once_archived(self, tables: list[Kept]) -> list[Kept]:
-        """Postpone the pruning of commits that archiving has not saved, because no time after them could be restored."""
+        """Postpone the pruning of commits that archiving has not saved, so that their tables can be restored exactly."""
         if self.archived_us is None:
             return tables
         until_us = max(self.archived_us(), self._clock.system_us() - _ARCHIVE_WAIT_US)

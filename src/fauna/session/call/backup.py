@@ -10,7 +10,7 @@ from fauna.access.privileges import RequiredPrivilege
 from fauna.backup import manifest
 from fauna.backup.create import directory_secret, must_be_of
 from fauna.backup.errors import BackupError
-from fauna.backup.restorable import Span, covers, restorable
+from fauna.backup.restorable import INEXACT, Span, covers, restorable
 from fauna.backup.risks import backup_warnings
 from fauna.backup.runner import Progress, server_store
 from fauna.backup.secrets import Secret, secret_of
@@ -65,10 +65,11 @@ def archive_status(session: State) -> Result:
 
 
 class _Listing(NamedTuple):
-    """A backup's runs, its restorable periods, and the sizes of the files that are there."""
+    """A backup's runs, its restorable periods, those that are exact for all tables, and the sizes of the files that are there."""
 
     runs: Sequence[_Run]
     restorable: Sequence[Span]
+    exact: Sequence[Span]
     sizes: dict[str, int]
 
 
@@ -78,8 +79,11 @@ def runs(session: State, target: str) -> Result:
     rows = []
     for number, kind, since_us, until_us, files in found.runs:
         problems = [manifest.problem_of_file(found.sizes, each.file, each.size) for each in files]
-        if not covers(found.restorable, since_us + 1 if since_us < until_us else since_us, until_us):
+        first_us = since_us + 1 if since_us < until_us else since_us
+        if not covers(found.restorable, first_us, until_us):
             problems.append("a part of this period cannot be restored; see CALL fauna.backup_periods")
+        elif not covers(found.exact, first_us, until_us):
+            problems.append(f"for a part of this period, {INEXACT}")
         size = sum([each.size for each in files])
         rows.append((number, kind, shown(since_us), shown(until_us), size, next(filter(None, problems), "")))
     return Result(_RUN_COLUMNS, iter(rows), status=session.status, ready=True)
@@ -118,7 +122,8 @@ def _listing_of_server(directory: Store, secret: Secret | None, database: str) -
     starts = [found.oldest_us, *[each.at_us for each in found.taken]]
     listed = [(run.number, run.kind, start, run.at_us, run.elements) for start, run in zip(starts, found.taken, strict=False)]
     sizes = manifest.sizes_in(directory)
-    return _Listing(listed, restorable(found, lambda each: sizes.get(each.file) == each.size), sizes)
+    spans = [restorable(found, lambda each: sizes.get(each.file) == each.size, exact=exact) for exact in (False, True)]
+    return _Listing(listed, spans[0], spans[1], sizes)
 
 
 def _listing_of_cluster(directory: Store, secret: Secret | None, cluster: str) -> _Listing:
@@ -128,7 +133,8 @@ def _listing_of_cluster(directory: Store, secret: Secret | None, cluster: str) -
     found, _ = read(directory, secret)
     found.must_be_of(cluster, directory)
     sizes = manifest.sizes_in(directory)
-    return _Listing(periods.periods(found), periods.restorable(found, sizes), sizes)
+    spans = periods.restorable(found, sizes)
+    return _Listing(periods.periods(found), spans, spans, sizes)
 
 
 def _row(session: State, progress: Progress) -> Result:

@@ -4,13 +4,16 @@ A block is checked first: it must be the next of this chain, its changes must ma
 the old values that the block records. It is applied and stored verbatim in one transaction, so the chain stays identical. A
 block that does not fit changes nothing.
 
+A restore may also apply blocks with pruned changes. The rows of their table are then unknown, so it is emptied, and keeps only
+what later changes write.
+
 Known limits: it does not wait for the locks of other writers.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Final, cast
+from typing import Any, Final, NamedTuple, cast
 
 import apsw
 
@@ -23,6 +26,7 @@ from fauna.chain.encoding import (
     SCHEMA,
     UPDATE,
     Change,
+    Header,
     Malformed,
     decode_change,
     decode_header,
@@ -48,11 +52,27 @@ _BLOCK: Final = "fauna_block"
 _SAVEPOINT: Final = "fauna_replay"
 
 
-class Replay:
-    """The block replay of one shard, used by one thread at a time."""
+class Gap(NamedTuple):
+    """The pruned changes of a table: their number, and the last block that has some.
 
-    def __init__(self, shard: ShardParts) -> None:
+    is_closed  the table has since been emptied or dropped, so its rows are known again
+    """
+
+    changes: int
+    height: int
+    time_us: int
+    is_closed: bool
+
+
+class Replay:
+    """The block replay of one shard, used by one thread at a time.
+
+    Pruned changes are refused unless `gaps` is given, which then collects them by table. It is not valid after an error.
+    """
+
+    def __init__(self, shard: ShardParts, gaps: dict[str, Gap] | None = None) -> None:
         self._shard = shard
+        self._gaps = gaps
         self._tables: dict[str, _Table | None] = {}
 
     def apply(self, blocks: Iterable[tuple[bytes, Changes]]) -> Ticket:
@@ -72,7 +92,7 @@ class Replay:
 
     def begin(self) -> Applying:
         """Begin a transaction for several blocks, which become visible together."""
-        return Applying(self._shard, self._tables)
+        return Applying(self._shard, self._tables, self._gaps)
 
 
 class Applying:
@@ -81,8 +101,10 @@ class Applying:
     changed  the tables whose rows have changed so far
     """
 
-    def __init__(self, shard: ShardParts, tables: dict[str, _Table | None]) -> None:
+    def __init__(self, shard: ShardParts, tables: dict[str, _Table | None], gaps: dict[str, Gap] | None) -> None:
         self._shard = shard
+        self._gaps = gaps
+        self._incomplete: set[str] = set()  # the tables that may lack a row which the block changes
         self._file: ShardFile = shard.file
         self._connection: apsw.Connection = shard.file.handle.connection
         self._tables = tables
@@ -118,7 +140,9 @@ class Applying:
         """Apply the next block. DoesNotFit leaves the transaction as it was; after any other error only `rollback` is allowed."""
         run = self._connection.execute
         try:
-            self._check(header, changes)
+            has_pruned = self._check(header, changes)
+            if self._gaps is not None and (self._gaps or has_pruned):
+                self._note_gaps(self._gaps, decode_header(header), changes)
             run(f"SAVEPOINT {_BLOCK}")
             try:
                 self._apply(changes)
@@ -154,7 +178,8 @@ class Applying:
             return f"shard {self._shard.number}, a block after {self._shard.height}"
         return f"shard {decoded.shard}, block {decoded.height}, transaction {decoded.transaction}"
 
-    def _check(self, encoded: bytes, changes: Changes) -> None:
+    def _check(self, encoded: bytes, changes: Changes) -> bool:
+        """Check that the block is the next one and intact, and return whether it has pruned changes."""
         header = decode_header(encoded)
         height, time_us = self._sealer.latest
         previous = self._sealer.previous()
@@ -169,13 +194,31 @@ class Applying:
             )
         if header.time_us <= time_us:
             raise _Misfit("the block's time is not later than that of the previous block")
-        frontier = Frontier()
+        frontier, has_pruned = Frontier(), False
         for change in changes():
-            if change[:1] == bytes([PRUNED]):
+            if change[:1] != bytes([PRUNED]):
+                frontier.add(leaf_hash(change))
+            elif self._gaps is None:
                 raise _Misfit("retention has removed some of the block's changes, so it can be verified but no longer applied")
-            frontier.add(leaf_hash(change))
+            else:
+                has_pruned = True
+                frontier.add(decode_change(change).leaf)
         if frontier.size != header.changes or frontier.root() != header.root:
             raise _Misfit("the block's changes do not match its header")
+        return has_pruned
+
+    def _note_gaps(self, gaps: dict[str, Gap], header: Header, changes: Changes) -> None:
+        """Add a block's pruned changes to the gaps, and empty their tables, before the block is applied."""
+        self._incomplete = {name for name, gap in gaps.items() if not gap.is_closed}
+        for change in (decode_change(each) for each in changes() if each[0] in (PRUNED, RESET)):
+            gap = gaps.get(name := change.table, Gap(0, 0, 0, True))
+            if change.kind == PRUNED:
+                if gap.height != header.height and self._exists(name):
+                    self._connection.execute(f'DELETE FROM "{name}"')
+                gaps[name] = Gap(gap.changes + 1, header.height, header.time_us, False)
+                self._incomplete.add(name)
+            elif name in gaps:
+                gaps[name] = gap._replace(is_closed=True)
 
     # -- changes
 
@@ -223,7 +266,12 @@ class Applying:
             change = decode_change(encoded)
             kind = change.kind
             self.changed.add(change.table)
-            if kind == UPDATE:
+            if kind in (UPDATE, DELETE) and change.table in self._incomplete:
+                table = self._table(change.table)
+                table.delete(change)
+                if kind == UPDATE:
+                    table.insert(change)
+            elif kind == UPDATE:
                 table = self._table(change.table)
                 table.expect(change)
                 table.update(change)
@@ -233,7 +281,7 @@ class Applying:
                 table.delete(change)
             elif kind in (INSERT, REWRITE):
                 self._table(change.table).insert(change)
-            else:
+            elif kind != PRUNED:
                 self._define(change)
 
     def _old_rows_first(self, changes: Changes) -> None:
@@ -243,7 +291,8 @@ class Applying:
                 self.changed.add(change.table)
                 if change.kind in (UPDATE, DELETE):
                     table = self._table(change.table)
-                    table.expect(change)
+                    if change.table not in self._incomplete:
+                        table.expect(change)
                     table.delete(change)
             for change in run():
                 if change.kind in (INSERT, UPDATE, REWRITE):

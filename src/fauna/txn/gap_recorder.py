@@ -1,4 +1,4 @@
-"""The recording of gaps: the periods in which a table may have differed from the source's. Reads AS OF such a time fail."""
+"""The recording of gaps: the periods in which a table may have had the wrong rows. Reads AS OF such a time fail."""
 
 from __future__ import annotations
 
