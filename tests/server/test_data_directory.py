@@ -154,6 +154,9 @@ def test_an_operator_frees_a_full_disk(small_disk: Path, filled_by: str) -> None
                         until(lambda: reserve.exists() and reserve.stat().st_size == 3 << 20, "no space is reserved")
                         fill(small_disk)
             assert filled_by == "another program" or any("has only" in line for line in server.output)
+        server.kill()
+        server.restart()
+        with server.connect(database="test", autocommit=True) as connection, connection.cursor() as cursor:
             cursor.execute("DROP TABLE logs")
             cursor.execute("ALTER DATABASE test SYSTEM_VERSIONING_RETENTION = '1 second'")
             time.sleep(1.1)

@@ -94,7 +94,7 @@ def test_a_database_without_a_chain(tmp_path: Path, capsys: pytest.CaptureFixtur
 
 
 @pytest.mark.parametrize(
-    ("key", "value"), [("chain", "oo"), ("format", 4), ("shard", "2"), ("database", "0" * 32), ("chbin", "on")]
+    ("key", "value"), [("chain", "oo"), ("format", 5), ("shard", "2"), ("database", "0" * 32), ("chbin", "on")]
 )
 def test_what_a_file_says_of_itself(kept: Path, key: str, value: object, capsys: pytest.CaptureFixture[str]) -> None:
     connection = apsw.Connection(str(kept / "data" / "shard-0.db"))

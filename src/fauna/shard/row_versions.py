@@ -122,6 +122,10 @@ class Past(Protocol):
         """Return whether the changes after a time tell what a table's rows were, so that `CHANGED_SINCE` can be used."""
         ...
 
+    def index_bytes(self) -> dict[str, int]:
+        """Return the size of each physical table's index of versions."""
+        ...
+
     def drop_indexes(self, stop: Callable[[], bool] = lambda: False) -> None:
         """Drop the indexes of versions that the chain can rebuild, and return their space to the file system."""
         ...
@@ -155,6 +159,10 @@ class Pruning(Protocol):
         `stop` is polled and `rest` is called between transactions. `watch` cancels the wait for the file's lock; a timeout of
         that wait is error 1205.
         """
+        ...
+
+    def idle(self, stop: Callable[[], bool]) -> AbstractContextManager[bool]:
+        """Do as `paused`, but between two calls of `prune`."""
         ...
 
     def paused(self, stop: Callable[[], bool]) -> AbstractContextManager[bool]:

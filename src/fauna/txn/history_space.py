@@ -40,7 +40,8 @@ def usage(retention: Retention, shards: Sequence[ChainedShard]) -> list[Usage]:
         ended = history.ended()
         found = {each.number: (each, 0, 0) for number in history.numbers() if (each := history.latest(number))}
         for shard in shards:
-            for physical, (size, changes) in shard.chain.stored_bytes_by_table().items():
+            indexes = [(physical, (size, 0)) for physical, size in shard.past.index_bytes().items()]
+            for physical, (size, changes) in [*shard.chain.stored_bytes_by_table().items(), *indexes]:
                 if physical[1:].isdecimal() and (latest := history.latest(int(physical[1:]))):
                     _, changes_before, size_before = found[latest.number]
                     found[latest.number] = latest, changes_before + changes, size_before + size
@@ -72,17 +73,22 @@ def compact(
         for shard in shards:
             shard.make_room()
 
+    def drop_indexes(shard: ChainedShard) -> None:
+        with shard.pruning.idle(stop) as is_idle:
+            if is_idle:
+                shard.past.drop_indexes(stop)
+
     before = [shard.disk_bytes() for shard in shards]
     with ExitStack() as freeing:
         for shard in shards:
             freeing.enter_context(shard.freeing())
             shard.empty_wal()
-            shard.past.drop_indexes(stop)
+            drop_indexes(shard)
         if retention is not None:
             report("Pruning history", 0.0)
             retention.prune(stop=stop, watch=watch)
         for done, shard in enumerate(shards):
-            shard.past.drop_indexes(stop)  # again, for the versions that pruning has deleted
+            drop_indexes(shard)  # again, for the versions that pruning has deleted
             report(f"Packing the history of shard {shard.number}", done / len(shards))
             shard.chain.pack(stop, make_room, watch)
             if not stop():

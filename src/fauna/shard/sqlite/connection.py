@@ -340,7 +340,7 @@ def _set_pragmas(connection: apsw.Connection, settings: EngineSettings, cache_ki
         connection.execute("PRAGMA journal_mode = WAL")
     connection.execute("PRAGMA synchronous = NORMAL")
     connection.execute(SQLITE_FULL_SYNC)
-    connection.execute("PRAGMA secure_delete = OFF")
+    connection.execute(f"PRAGMA secure_delete = {'FAST' if writer else 'OFF'}")  # compaction removes the free pages
     connection.execute("PRAGMA foreign_keys = OFF")
     connection.execute("PRAGMA recursive_triggers = ON")
     connection.execute("PRAGMA cell_size_check = ON")

@@ -76,6 +76,7 @@ class DiskSpace:
             if self._held > self.free_bytes():
                 self._hold(0)
         try:
+            self.check()  # there may have been no commit since the start
             yield
         finally:
             with self._lock:

@@ -532,6 +532,28 @@ def test_compaction_shrinks_the_files_beside_writers(tmp_path: Path, kind: str, 
         assert json.loads(capsys.readouterr().out)["shards"][0]["bytes_after"] < 1_500_000
 
 
+@pytest.mark.parametrize(
+    "later_ddl", ["DO 0", "ALTER TABLE t ADD c INT DEFAULT 1", "ALTER TABLE t ADD UNIQUE (n, id)", "TRUNCATE t"]
+)
+def test_compaction_cuts_a_pruned_table_s_index_back(session: Session, node: Instance, tmp_path: Path, later_ddl: str) -> None:
+    usage, versions = "SELECT bytes FROM fauna.history_usage", "SELECT id, n, row_end FROM t FOR SYSTEM_TIME ALL ORDER BY 1, 3"
+    ask(session, "CREATE TABLE t (id INT PRIMARY KEY, n INT, v BLOB) SYSTEM_VERSIONING_RETENTION = '1 day'")
+    ask(session, "INSERT INTO t SELECT seq, 0, REPEAT('x', 9000) FROM seq_1_to_5")
+    retention = node.chain.retention
+    later(node, 2)
+    assert pruned(session) == {"shop.t": 5}
+    node.chain.retention = retention
+    for text in [*["UPDATE t SET n = n + 1"] * 60, "DELETE FROM t WHERE id = 2", later_ddl, "UPDATE t SET n = -1"]:
+        ask(session, text)
+    expected = ask(session, versions)
+    assert ask(session, usage)[0][0] > 2_500_000
+    ask(session, "CALL fauna.compact()")
+    assert ask(session, usage)[0][0] < 400_000
+    request = Request(now_us=node.storage.clock.now_us() + 3 * DAY_US)
+    assert verify(tmp_path / "data", configure, request).findings == []
+    assert ask(session, versions) == expected and verify(tmp_path / "data", configure, request).findings == []
+
+
 def test_pruning_holds_only_a_part_of_the_expired_versions_at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     sizes, forget = [], Versions.forget
     monkeypatch.setattr("fauna.shard.sqlite.chain.pruning._ROUND_BYTES", 1 << 20)

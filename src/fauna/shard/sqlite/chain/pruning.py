@@ -111,6 +111,8 @@ class Pruning:
                 self._pack(last, stop, rest, watch)
             for name, limit in limits.items():
                 if not stop() and self._known.get(name, Pruned()).changes:
+                    # A restored file, or one that was pruned on a full disk, has no index yet.
+                    self._shard.past.versions.prepare_pruning(name, self._known[name].height, limit, stop)
                     self._shard.past.versions.forget_if_dropped(name, limit, stop)
         return pruned
 
@@ -145,6 +147,9 @@ class Pruning:
             for name, (changes, _, _) in batch.found.items():
                 pruned[name] = pruned.get(name, 0) + changes
             rest()
+
+    def idle(self, stop: Callable[[], bool]) -> contextlib.AbstractContextManager[bool]:
+        return held(self._running, stop)
 
     def paused(self, stop: Callable[[], bool]) -> contextlib.AbstractContextManager[bool]:
         """Keep other threads from pruning any block. The context's value is False if `stop` returned true first."""

@@ -86,6 +86,9 @@ class ShardHistory:
         if self.is_asked:
             self.versions.drop_indexes(stop)
 
+    def index_bytes(self) -> dict[str, int]:
+        return self.versions.bytes_by_table() if self.is_asked else {}
+
     @property
     def is_asked(self) -> bool:
         """Return whether the history has ever been queried."""

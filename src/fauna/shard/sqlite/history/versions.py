@@ -10,6 +10,7 @@ from __future__ import annotations
 import logging
 import shutil
 import threading
+from collections import Counter
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, suppress
 from operator import itemgetter
@@ -280,7 +281,8 @@ class Versions:
     @contextmanager
     def _writing(self, name: str, height: int, done: int, size: int) -> Iterator[apsw.Connection]:
         """Provide the transaction of a step that writes changes of about this size."""
-        if size and (free := shutil.disk_usage(self.path.parent).free) < _RESERVED_BYTES + 4 * size:
+        total, _, free = shutil.disk_usage(self.path.parent)
+        if size and free < min(_RESERVED_BYTES, total // 8) + 4 * size:
             raise error("DISK_FULL", f"the index of a table's row versions needs more than the free {free >> 20:,} MiB")
         with self.file.writing() as connection:
             yield connection
@@ -330,15 +332,41 @@ class Versions:
     # -- dropping
 
     def drop_indexes(self, stop: Callable[[], bool] = lambda: False) -> None:
-        """Drop every index that the chain can rebuild, and return its space. Open queries are not affected."""
+        """Drop what the chain can rebuild of each index, and return its space. Pruning must not run meanwhile."""
         self.chain.trim(0.0)
         with suppress(Stopped):
             for (name,) in self.file.rows("SELECT name FROM fauna_built"):
                 with self._alone(name, until(stop)):
-                    if not (stop() or self._is_irreplaceable(name)):
-                        self._drop(name)
-                        self.asked.discard(name)
+                    if not stop() and name not in CATALOG:
+                        self._drop_replaceable(name)
         self.file.shrink()
+
+    def _drop_replaceable(self, name: str) -> None:
+        """Drop an index, but keep the rows that the table had after its last pruned change."""
+        self.asked.discard(name)
+        if not self._is_irreplaceable(name):
+            self._drop(name)
+            return
+        with self.chain.reading() as reader:
+            height, time_us = reader.pruned(name)
+        if self.defined.built(name) == (height, 0):
+            return
+        kept = {layout.table for layout in self.layouts(name) if layout.row_start <= time_us}
+        with self._writing(name, height, 0, 0) as connection:
+            for table in self._tables_of(name):
+                if table in kept:
+                    connection.execute(f"DELETE FROM {table} WHERE row_start > ?", (time_us,))
+                    connection.execute(f"UPDATE {table} SET row_end = ?1 WHERE row_end > ?2 AND row_end < ?1", (CURRENT, time_us))
+                else:
+                    connection.execute(f"DROP TABLE {table}")
+
+    def bytes_by_table(self) -> dict[str, int]:
+        """Return the size of each table's index. This reads the whole file."""
+        sizes: Counter[str] = Counter()
+        sql = "SELECT tbl_name, pgsize FROM sqlite_schema AS s JOIN dbstat('main', 1) USING (name) WHERE tbl_name GLOB 'h[0-9]*'"
+        for table, size in self.file.rows(sql):
+            sizes[table_of(table)] += size
+        return sizes
 
     def _is_irreplaceable(self, name: str) -> bool:
         """Return whether an index is the catalog's, or has versions whose changes are pruned."""
