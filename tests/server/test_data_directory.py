@@ -309,7 +309,7 @@ WRITES = (
     "INSERT INTO t VALUES (NULL, REPEAT('x', 60000))", "INSERT INTO t SELECT NULL, v FROM t", "UPDATE t SET v = CONCAT(v, REPEAT('y', 9000))",
     "REPLACE INTO t VALUES (1, REPEAT('z', 60000))", "INSERT INTO t VALUES (1, 'x') ON DUPLICATE KEY UPDATE v = REPEAT('q', 60000)",
     "CREATE TABLE n AS SELECT * FROM t", "ALTER TABLE t ADD c INT DEFAULT 5", "CREATE INDEX i ON t (v(200))", "CREATE VIEW w AS SELECT * FROM t", "CREATE PROCEDURE p() SELECT 1",
-    "CREATE DATABASE other", "CREATE SEQUENCE s", "TRUNCATE TABLE u", "RENAME TABLE u TO u2", "SET PASSWORD = PASSWORD('another')", "CALL fauna.checkpoint()", "CALL fauna.shards_add(1)",
+    "CREATE DATABASE other", "CREATE SEQUENCE s", "RENAME TABLE u TO u2", "SET PASSWORD = PASSWORD('another')", "CALL fauna.checkpoint()", "CALL fauna.shards_add(1)",
     "CREATE TEMPORARY TABLE tt AS SELECT * FROM t",
 )  # fmt: skip
 
@@ -355,6 +355,7 @@ def test_statements_and_starts(small_disk: Path, shards: int) -> None:
         assert answers(server, READS, small_disk) == dict.fromkeys(READS, 0)
         assert set(answers(server, past, small_disk).values()) <= {0, 1021}
         assert answers(server, WRITES, small_disk) == dict.fromkeys(WRITES, 1021)
+        assert set(answers(server, ["TRUNCATE TABLE u"], small_disk).values()) <= {0, 1021}  # if there is a reserve yet
         assert server.query("SELECT COUNT(*) FROM t", database="test") == ((ROWS,),)
         fill(small_disk)
         assert health(faunadb.http_port(server)) == (

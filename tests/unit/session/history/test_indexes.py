@@ -97,7 +97,7 @@ def test_building_shows_progress_and_continues_after_a_kill(session: Session, tm
 def test_an_index_that_does_not_fit_gives_its_space_back(session: Session, tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(versions, "_CHANGES_AT_ONCE", 1)
     free = iter([1 << 40] * 3)
-    monkeypatch.setattr(versions, "shutil", SimpleNamespace(disk_usage=lambda _: SimpleNamespace(free=next(free, 1 << 20))))
+    monkeypatch.setattr(versions, "shutil", SimpleNamespace(disk_usage=lambda _: (1 << 41, 0, next(free, 1 << 20))))
     with pytest.raises(SqlError, match="index of a table's row versions") as refused:
         ask(session, ALL)
     assert refused.value.errno == 1021 and not indexed(session) and history_bytes(tmp_path) < 300_000
