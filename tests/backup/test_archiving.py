@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import json
 import random
+import subprocess
+import sys
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import closing
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -22,7 +26,9 @@ from fauna.backup.restore import AtTime, restore
 from fauna.backup.secrets import Secret
 from fauna.backup.verify import verify
 from fauna.database import Database
+from fauna.errors import StartError
 from fauna.execute.engine import configure
+from fauna.server.first_restore import restore_if_empty
 from fauna.settings import Settings
 from fauna.stores.folder import Folder
 from tests.backup.workload import Workload, content, differences, heads, opened, restored
@@ -233,3 +239,46 @@ def test_expiry_removes_pruned_values(db: Database, tmp_path: Path, monkeypatch:
     assert restored(target, tmp_path / "first", AtTime(first.at_us)).inexact and count_in(tmp_path / "first") == 0
     restored(target, tmp_path / "restored", AtTime(last.taken.at_us))
     assert count_in(tmp_path / "restored") == 6
+
+
+def test_a_program_that_archives_takes_over_from_one_that_does_not(tmp_path: Path) -> None:
+    data = tmp_path / "data"
+    script = (
+        "import sys, fauna.database as d; db = d.connect(path=sys.argv[1]); print(flush=True); input(); db.execute(sys.argv[2])"
+    )
+    insert = "INSERT INTO shop.t VALUES ('x')"
+    with subprocess.Popen([sys.executable, "-c", script, data, insert], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as shell:
+        shell.stdout.readline()
+        with database.connect(path=data, database="shop", settings=Settings(archive_target=str(tmp_path / "backup"))) as db:
+            db.execute("CREATE TABLE t (v TEXT)")
+            db.execute(insert)
+            shell.communicate(b"\n", timeout=60)
+    restore(tmp_path / "backup", Settings(data=tmp_path / "restored"), lambda _: None)
+    assert count_in(tmp_path / "restored") == 2
+
+
+def test_a_restore_at_start_refuses_an_archive_that_still_grows(db: Database, tmp_path: Path) -> None:
+    settings = Settings(data=tmp_path / "new", archive_target=str(tmp_path / "backup"), restore_if_empty=True)
+    with closing(archive_of(db, tmp_path / "backup")) as archive:
+        grow(db, archive, 1)
+        once = cache(lambda: grow(db, archive, 1))
+        with pytest.raises(StartError, match="still archiving"):
+            restore_if_empty(settings, lambda _: once() and None)
+    with pytest.raises(StartError, match="only to faunadb serve"):
+        database.connect(path=tmp_path / "program", settings=settings)
+    restore_if_empty(settings, lambda _: None)
+    assert count_in(settings.data) == 2
+
+
+def test_a_target_that_does_not_answer_cannot_hold_up_a_shutdown(
+    db: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    asked, answered, backups = threading.Event(), threading.Event(), node_of(db).backups
+    monkeypatch.setattr("fauna.backup.runner._STOPPING_S", 0.1)
+    monkeypatch.setattr(Folder, "sizes", lambda _: (asked.set(), answered.wait(), {})[2])
+    backups.archive(Folder(tmp_path / "backup"), 1, 0, None)
+    assert asked.wait(30)
+    backups.close(0)
+    assert "does not answer" in caplog.text
+    answered.set()
+    backups._archiver.join()

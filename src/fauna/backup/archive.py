@@ -86,15 +86,15 @@ class Archive:
             self._start_step()
         return completed
 
-    def wait(self) -> None:
+    def wait(self, timeout_s: float | None = None) -> None:
         """Wait for the current step of upkeep."""
         if self._thread is not None:
-            self._thread.join()
+            self._thread.join(timeout_s)
 
-    def close(self) -> None:
+    def close(self, timeout_s: float | None = None) -> None:
         """Cancel the current step. A later run deletes its files."""
         self._cancel.set()
-        self.wait()
+        self.wait(timeout_s)
 
     def _forget(self) -> None:
         """Drop what rests on the known manifest. Another writer may have deleted the files that it did not list."""

@@ -29,6 +29,7 @@ from fauna.stores.store import Store
 
 _LOG = logging.getLogger(__name__)
 _LAST_RUN_S_MAX: Final = 20.0  # how long archiving may delay a shutdown
+_STOPPING_S: Final = 5.0  # how much longer a request that gets no answer may
 _RETRY_S_MAX: Final = 60.0
 _LOG_INTERVAL_S: Final = 60.0
 RUNNING: Final = "running"
@@ -43,9 +44,9 @@ class Progress:
     """The progress of the latest backup.
 
     what, done, total, unit            the current step
-    number, at, files, blocks, bytes   what the backup added, once it is done
+    number, files, blocks, bytes       what the backup added, once it is done
     problem                            the reason for a failure, or what a completed backup lacks
-    restorable                         the periods that the completed backup can restore
+    at, restorable                     the time of the last completed run to this target, and the periods that it can restore
     """
 
     state: str = NONE
@@ -138,7 +139,7 @@ class _Database:
 
     def close(self) -> None:
         if self._archive is not None:
-            self._archive.close()
+            self._archive.close(_STOPPING_S)
 
     def _state(self) -> tuple[int, ...]:
         keys = self._source.row_keys()
@@ -154,7 +155,8 @@ class _SharedProgress:
 
     def begin(self, target: Store) -> None:
         self._began = time.monotonic()
-        self._progress = Progress(RUNNING, target.address)
+        last = self._progress if self._progress.target == target.address else Progress()
+        self._progress = Progress(RUNNING, target.address, at=last.at, restorable=last.restorable)
 
     def on_step(self, step: Step) -> None:
         self._progress = replace(self._progress, what=step.what, done=step.done, total=step.total, unit=step.unit)
@@ -246,7 +248,9 @@ class Backups:
         self._closing.set()
         for thread in (self._asked, self._archiver):
             if thread is not None:
-                thread.join()
+                thread.join(max(self._archive_deadline + _STOPPING_S - time.monotonic(), 0))
+                if thread.is_alive():  # it stops at its next step
+                    _LOG.error("a backup's target does not answer, so it may lack the latest commits")
         self.subject.close()
 
     # -- threads
@@ -281,7 +285,7 @@ class Backups:
         shared, logged_s = self._archive_progress, -_LOG_INTERVAL_S
         work = partial(self.subject.archive, target, secret, retention_s=retention_s)
         while True:
-            is_last, began_s = self._closing.is_set(), time.monotonic()
+            is_last, began_s, cpu_s = self._closing.is_set(), time.monotonic(), time.thread_time()
             with self._archive_turn:
                 if (added := self.subject.archived(target, secret)) is not None:
                     shared.complete(target, added)  # another query node may have added it
@@ -295,9 +299,9 @@ class Backups:
                     _LOG.info("archiving to '%s' works again", target)
                 logged_s = -_LOG_INTERVAL_S
             else:
-                wait_s = max(interval_s, min(2 * took_s, _RETRY_S_MAX))  # a failing full copy is expensive
+                wait_s = max(interval_s, min(4 * (time.thread_time() - cpu_s), _RETRY_S_MAX))  # a full copy is expensive
                 if is_last:
-                    _LOG.error("the latest commits are not archived until the next start: %s", shared.now().problem)
+                    _LOG.error("the latest commits are not archived: %s", shared.now().problem)
                 elif shared.now().state == FAILED and began_s >= logged_s + _LOG_INTERVAL_S:
                     _LOG.error("archiving failed and will be retried in %.0f s: %s", wait_s, shared.now().problem)
                     logged_s = began_s

@@ -22,7 +22,7 @@ _KEPT_FOR_READERS_US: Final = 10 * MINUTE_US
 _KEPT_IF_REPLACED_US: Final = 30 * _DAY_US  # they make restores of recent times faster, and survive damage to a later copy
 # What a restore applies in about a second on a slow machine.
 _BLOCKS_PER_S: Final = 5_000
-_CONTENT_PER_S: Final = 5 << 20
+_CONTENT_PER_S: Final = 1 << 20  # of narrow rows
 _REPLAY_S_MAX: Final = 10
 
 

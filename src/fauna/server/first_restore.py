@@ -33,12 +33,15 @@ def restore_if_empty(settings: Settings, watcher: Watcher) -> None:
         with closing(Instance.open(directory, plain)) as instance:
             for warning in finish_restore(instance):
                 _tell(f"warning: {warning}")
+        if manifest.encoded_manifest(source) != before:
+            raise BackupError(f"another server is still archiving to '{source}', and its commits would be lost: stop it first")
 
     try:
         source = store_of(settings.archive_target)
         if not manifest.exists(source):
             _tell(f"'{source}' has no backup yet, so a new database is created")
             return
+        before = manifest.encoded_manifest(source)
         secret = secret_of("", "", settings.backup_passphrase, settings.backup_key_file)
         secret = secret or (Secret(settings.key.read()) if settings.key else None)
         restored = restore(source, settings, finish, secret, watcher=watcher)

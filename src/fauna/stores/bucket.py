@@ -27,6 +27,7 @@ _SMALL_S: Final = 10  # the time limit of a request with at most `_SMALL_BYTES`
 _PART_S: Final = 300
 _CONNECT_S: Final = 5
 _REMOVED_AT_ONCE: Final = 1000
+_REMOVED_FEW: Final = 100
 _CODE: Final = re.compile(r"<Code>(\w{1,60})</Code>")
 _STATUS: Final = re.compile(r"status code: (\d{3}[A-Za-z ]{0,40})")
 _CAUSE: Final = re.compile(r"connection refused|connection reset|timed ?out|dns error|certificate", re.IGNORECASE)
@@ -109,7 +110,7 @@ class Bucket(Store):
 
     def remove(self, names: Iterable[str]) -> None:
         for some in batched(names, _REMOVED_AT_ONCE, strict=False):
-            with self.requests(_PART_BYTES) as client:
+            with self.requests(_PART_BYTES if len(some) > _REMOVED_FEW else 0) as client:
                 client.delete(list(some))
 
     @contextmanager

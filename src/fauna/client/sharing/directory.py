@@ -8,6 +8,7 @@ import os
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
@@ -15,7 +16,7 @@ from fauna.client.memory import MemoryDirectory, is_memory
 from fauna.client.sharing import key_proofs
 from fauna.client.sharing.messages import Greeting, Options
 from fauna.client.sharing.moves import Moved, Remains
-from fauna.client.sharing.turns import attempts, in_use, turn
+from fauna.client.sharing.turns import attempts, in_use, take_over, turn
 from fauna.deferred import importing
 from fauna.directories import OWNER_SOCKET
 from fauna.directories.occupied import holds_database
@@ -96,6 +97,12 @@ class Directory:
             from fauna.client.sharing.joined import Joined, greet
 
             if (found := greet(path, deadline_s)) is not None:
+                if settings.archive_target and not found[1].archives:
+                    if found[1].steps_down:  # only an owner archives
+                        found[0].close()
+                        take_over(path, settings, partial(self._own, settings))
+                        return None
+                    _LOG.warning("'%s' is not archived: its owner, process %d, has no archive_target", path, found[1].pid)
                 with contextlib.ExitStack() as undo:
                     undo.callback(found[0].close)
                     joined = Joined(path, *found, self._keys_for(found[1], settings), timeout_s, _read_file)
@@ -106,21 +113,26 @@ class Directory:
         if remains is not None and not holds_database(path):
             raise StartError(f"'{path}' no longer holds a database")
         with turn(path):
-            if path in _inherited:
-                from fauna.client.sharing.stand_in import start_stand_in
-
-                start_stand_in(path, settings)
-            else:
-                with importing():
-                    from fauna.client.sharing.owner import open_owner
-
-                self._is_opening = True
-                try:
-                    self._owner = open_owner(path, settings, self._step_down)
-                finally:
-                    self._is_opening = False
-                self._owner.listen()
+            self._own(settings)
         return None
+
+    def _own(self, settings: Settings) -> None:
+        """Open the directory, or have a new process do so. Requires the turn."""
+        path = self.path
+        if path in _inherited:
+            from fauna.client.sharing.stand_in import start_stand_in
+
+            start_stand_in(path, settings)
+        else:
+            with importing():
+                from fauna.client.sharing.owner import open_owner
+
+            self._is_opening = True
+            try:
+                self._owner = open_owner(path, settings, self._step_down)
+            finally:
+                self._is_opening = False
+            self._owner.listen()
 
     def _keys_for(self, greeting: Greeting, settings: Settings) -> Mapping[str, bytes]:
         if greeting.keys not in self._keys:

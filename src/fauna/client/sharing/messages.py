@@ -23,7 +23,7 @@ from typing import Any, Final, NamedTuple
 from fauna.link import exceptions
 from fauna.link.exceptions import Error
 
-PROTOCOL: Final = 1
+PROTOCOL: Final = 2
 """Raise it with any change here or in `session.portable_state`. The first three fields of Greeting never change."""
 OPEN, INTERRUPT, STEP_DOWN = "open", "interrupt", "step down"
 RETURNED, RAISED, CALLBACK, FAREWELL = range(4)
@@ -36,6 +36,7 @@ class Greeting(NamedTuple):
     owner       differs for each time that the directory is opened
     keys        the names of the keys whose proof it asks for, in answer to `challenge`
     steps_down  it hands the directory to a server that asks for it
+    archives    it has an `archive_target`
     """
 
     protocol: int
@@ -45,6 +46,7 @@ class Greeting(NamedTuple):
     keys: tuple[str, ...]
     challenge: bytes
     steps_down: bool
+    archives: bool
 
 
 class Options(NamedTuple):

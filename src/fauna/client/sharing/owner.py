@@ -21,6 +21,7 @@ from fauna.client.sharing.messages import Options
 from fauna.client.sharing.moves import Moved, Remains
 from fauna.client.sharing.seat import Seat
 from fauna.directories import MYSQL_SOCKET, OWNER_SOCKET
+from fauna.errors import StartError
 from fauna.link.exceptions import OperationalError
 from fauna.session.events.scheduler import EventScheduler
 from fauna.session.instance.instance import Instance
@@ -227,6 +228,8 @@ class Owner:
 
 def open_owner(path: Path, settings: Settings, step_down: Callable[[float], None] | None) -> Owner:
     """Open a directory for a program; raise StartError on failure."""
+    if settings.restore_if_empty:
+        raise StartError("restore_if_empty applies only to faunadb serve", "run faunadb restore before the program starts")
     instance = Instance.open(path, settings)
     EventScheduler(instance)
     return Owner(instance, step_down)

@@ -89,7 +89,8 @@ class Served:
         """Greet, and answer the first request. Return whether it has opened a session."""
         owner, challenge = self._owner, os.urandom(16)
         keys = key_proofs.keys_of_owner(owner.instance)
-        greeting = Greeting(PROTOCOL, VERSION, os.getpid(), owner.name, tuple(keys), challenge, owner.step_down is not None)
+        steps_down, archives = owner.step_down is not None, bool(owner.instance.settings.archive_target)
+        greeting = Greeting(PROTOCOL, VERSION, os.getpid(), owner.name, tuple(keys), challenge, steps_down, archives)
         self._channel.send(tuple(greeting))
         request, proof, *args = self._channel.receive()
         try:
