@@ -94,6 +94,7 @@ TESTED_IN = {
     "server_audit_incl_users server_audit_incl_tables server_audit_query_log_limit",
     "unit/session/test_full_text.py": "innodb_ft_server_stopword_table",
     "unit/session/history/test_time_travel.py": "system_versioning_asof",
+    "unit/session/history/test_retention.py": "history_retention",
     "unit/session/test_triggers.py": "event_scheduler",
     "unit/session/test_xa.py": "innodb_lock_wait_timeout",
     "unit/wire/test_flow.py": "net_read_timeout net_write_timeout wait_timeout",
