@@ -39,6 +39,7 @@ CALLS = {
     "history('d.t', 1)": ON_TABLE.format("SELECT"),
     "origin()": ON_SERVER.format("SELECT"),
     "proof(1)": ON_SERVER.format("SELECT"),
+    "compact()": ON_SERVER.format("DELETE HISTORY"),
     "prune()": ON_SERVER.format("DELETE HISTORY"),
     "rotate_master_key()": ON_SERVER.format("SUPER"),
     "row_keys(0, 0)": ON_SERVER.format("REPLICATION SLAVE"),

@@ -281,9 +281,10 @@ class Versions:
     @contextmanager
     def _writing(self, name: str, height: int, done: int, size: int) -> Iterator[apsw.Connection]:
         """Provide the transaction of a step that writes changes of about this size."""
-        total, _, free = shutil.disk_usage(self.path.parent)
-        if size and free < min(_RESERVED_BYTES, total // 8) + 4 * size:
-            raise error("DISK_FULL", f"the index of a table's row versions needs more than the free {free >> 20:,} MiB")
+        if size:
+            total, _, free = shutil.disk_usage(self.path.parent)
+            if free < min(_RESERVED_BYTES, total // 8) + 4 * size:
+                raise error("DISK_FULL", f"the index of a table's row versions needs more than the free {free >> 20:,} MiB")
         with self.file.writing() as connection:
             yield connection
             connection.execute(SET_BUILT, (name, height, done))
