@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -134,6 +135,8 @@ class BackupWriter:
             if store.directory is not None:  # the lock shows that these are left from a killed run
                 left = [name for name in sizes if (named := kind_and_number(name)) and named[1] == self._number]
                 store.remove([name for name in left if not is_tagged(name)])
+                with suppress(OSError):  # it may have been killed before its first file
+                    (store.directory / f"{FULL}-{self._number}").rmdir()
 
     @property
     def manifest(self) -> Manifest:
