@@ -240,11 +240,11 @@ def _prune(session: State) -> Result:
 def _compact(session: State) -> Result:
     from fauna.txn.history_space import Compacted, compact
 
-    instance, watch, connection_id = session.instance, session.watch, session.client.connection_id
+    instance, watch = session.instance, session.watch
     session.transactions.must_be_ordinary()
 
     def report(step: str, done: float) -> None:
-        instance.sessions.progress[connection_id] = step, round(100 * done, 3)
+        watch.progress = step, round(100 * done, 3)
 
     try:
         if instance.chain is not None:
@@ -252,7 +252,7 @@ def _compact(session: State) -> Result:
         else:
             rows = compact(None, instance.storage.shards, lambda: watch.stop_reason() is not None, report, watch)
     finally:
-        instance.sessions.progress.pop(connection_id, None)
+        watch.progress = None
     if (reason := watch.stop_reason()) is not None:
         raise reason
     columns = tuple([ResultColumn(name, BIGINT_TYPE, False) for name in Compacted._fields])

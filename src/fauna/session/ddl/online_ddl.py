@@ -141,7 +141,7 @@ class OnlineDdl[ShadowType: AnyShadow](ABC):
             raise reason
 
     def _show(self, state: str, percent: float) -> None:
-        self._session.instance.sessions.progress[self._session.client.connection_id] = state, round(percent, 3)
+        self._session.watch.progress = state, round(percent, 3)
 
     def _give_up(self, reason: str) -> None:
         self._session.transactions.rollback()
@@ -152,6 +152,6 @@ class OnlineDdl[ShadowType: AnyShadow](ABC):
 
     def _close(self) -> None:
         shadows, self._shadows, self._plan, self.copy_id = self._shadows, [], None, 0
-        self._session.instance.sessions.progress.pop(self._session.client.connection_id, None)
+        self._session.watch.progress = None
         for shadow in shadows:
             shadow.close()

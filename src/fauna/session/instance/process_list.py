@@ -66,12 +66,10 @@ class Sessions:
 
     closing    the instance is being closed
     admission  login checks and per-account resource limits
-    progress   the stage and the percentage done of each online ALTER TABLE, by connection id
     """
 
     def __init__(self) -> None:
         self.closing = False
-        self.progress: dict[int, tuple[str, float]] = {}
         self.counters = Counters()
         self.digests = Digests()
         self.admission = Admission()
@@ -177,7 +175,7 @@ class Sessions:
                 progress=percent,
             )
             for s in list(self._by_id.values())
-            for stage, percent in [s.watch.progress or self.progress.get(s.client.connection_id, ("", 0.0))]
+            for stage, percent in [s.watch.progress or ("", 0.0)]
         ]
 
     def close(self) -> None:
