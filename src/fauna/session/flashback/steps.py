@@ -57,8 +57,8 @@ def own_transaction(session: State, mode: ast.FlashbackMode) -> Iterator[Transac
         raise
 
 
-def _begin(session: State, mode: ast.FlashbackMode) -> Transaction:
-    """Commit the open transaction, as DDL does, and return a new one."""
+def end_open_transaction(session: State, mode: ast.FlashbackMode) -> None:
+    """Check that a FLASHBACK may run here, and commit the open transaction, as DDL does."""
     if mode.limit is not None and mode.limit > CHANGES_MAX:
         raise unsupported(f"DRY RUN with a LIMIT above {CHANGES_MAX}")
     if session.remote is not None:
@@ -71,6 +71,10 @@ def _begin(session: State, mode: ast.FlashbackMode) -> Transaction:
         ended = session.transactions.commit()
         if ended is not None:
             ended.wait()
+
+
+def _begin(session: State, mode: ast.FlashbackMode) -> Transaction:
+    end_open_transaction(session, mode)
     with _on_cluster(session, transaction_isolation="REPEATABLE-READ"):  # there, it locks rows and gaps
         transaction = session.transactions.for_writing()
     transaction.lock()

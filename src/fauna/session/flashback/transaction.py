@@ -18,6 +18,7 @@ from fauna.parser import ast
 from fauna.result import Result
 from fauna.session.audit import hooks
 from fauna.session.flashback import in_bulk
+from fauna.session.flashback.commits import Commit, commit_named
 from fauna.session.flashback.constraints import check_constraints
 from fauna.session.flashback.preview import Difference, Preview, encoded
 from fauna.session.flashback.repeated import must_not_be_undone
@@ -28,6 +29,7 @@ from fauna.session.flashback.steps import (
     advance_counters,
     chained_shards,
     distinct_shards,
+    end_open_transaction,
     exchange_on_cluster,
     finish,
     generated_columns,
@@ -41,7 +43,6 @@ from fauna.session.flashback.steps import (
 )
 from fauna.session.privileges.check import hide_values, must_hold
 from fauna.session.privileges.row_visibility import must_see_all
-from fauna.shard.chained import ChainedShard
 from fauna.shard.shard import Params, Transaction
 from fauna.sql.bind.secrets.messages import checks_plaintext
 from fauna.sql.distribute.place import found_place, spread_of
@@ -55,10 +56,17 @@ _NAMED_MAX: Final = 10
 
 
 def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
+    end_open_transaction(session, statement.mode)
+    commit = commit_named(session, statement.name)
+    if commit.changed_definitions:  # no lock is held here, and no transaction is open
+        raise unsupported(f"FLASHBACK TRANSACTION '{statement.name}', which changed definitions (DDL)")
+    return _undo_rows(session, statement, commit)
+
+
+def _undo_rows(session: State, statement: ast.FlashbackTransaction, commit: Commit) -> Result:
     with own_transaction(session, statement.mode) as own:
-        past = history_of(session)
+        past, headers = history_of(session), commit.headers
         past.catch_up(past.now_us())  # learn the current layouts
-        headers = _blocks(chained_shards(session), statement.name, has_one_clock=session.remote is None)
         is_previewed = statement.mode.dry_run or statement.mode.digest is not None
         parts = None if is_previewed else in_bulk.parts_of(session, headers)
         count, preview = None, None
@@ -250,25 +258,6 @@ def _undone(session: State, name: str, headers: Sequence[Header]) -> list[Undo]:
     for shard in sorted({*headers[0].shards} - {header.shard for header in headers}):  # its part has no block
         past.must_be_complete(shard, headers[0].time_us)
     return undone[::-1]
-
-
-def _blocks(shards: Sequence[ChainedShard], name: str, *, has_one_clock: bool = False) -> list[Header]:
-    """Return all blocks of the transaction that has this gtrid or this block."""
-    named = [header for shard in shards for height in shard.chain.blocks_of(name) if (header := shard.chain.header(height))]
-    if not named:
-        raise error("NO_SUCH_TRANSACTION", name)
-    if has_one_clock and not named[0].gtrid:  # the blocks of DDL have no gtrid, but share their time
-        return list(_blocks_at(shards, named[0].time_us))
-    return named if named[0].gtrid in (name, "") or not named[0].shards else _blocks(shards, named[0].gtrid)
-
-
-def _blocks_at(shards: Sequence[ChainedShard], time_us: int) -> Iterator[Header]:
-    for shard in shards:
-        with shard.chain.reading() as blocks:
-            height = blocks.height_at(time_us)
-        header = shard.chain.header(height)
-        if header is not None and header.time_us == time_us:
-            yield header
 
 
 def _undo(session: State, shard: int, change: Change, time_us: int, name: str, known: dict[int, Sequence[Layout]]) -> Undo | None:
