@@ -26,7 +26,7 @@ _CONSUMED: Final = re.compile(
 _WITHOUT_STATE: Final = frozenset({
     "SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "VALUES", "TABLE", "DO", "LOAD", "SHOW", "EXPLAIN", "DESCRIBE",
     "DESC", "START", "BEGIN", "COMMIT", "ROLLBACK", "SAVEPOINT", "RELEASE", "CREATE", "ALTER", "DROP", "TRUNCATE", "RENAME",
-    "GRANT", "REVOKE", "ANALYZE", "OPTIMIZE", "CHECK", "KILL", "UNLOCK", "FLASHBACK",
+    "GRANT", "REVOKE", "ANALYZE", "OPTIMIZE", "CHECK", "KILL", "UNLOCK", "FLASHBACK", "FORK",
 })  # fmt: skip
 _ALSO_WITHOUT_STATE: Final = re.compile(
     r"\s* (?: CALL \s+ fauna\. | SET \s+ (?: TRANSACTION | PASSWORD | GLOBAL (?!.*,) ) \b )", _FLAGS | re.DOTALL

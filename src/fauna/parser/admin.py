@@ -13,9 +13,11 @@ from fauna.parser.ast import (
     ExecuteImmediate,
     ExecuteStatement,
     Expr,
+    FlashbackDatabase,
     FlashbackMode,
     FlashbackTable,
     FlashbackTransaction,
+    ForkDatabase,
     Kill,
     Literal,
     LiteralKind,
@@ -27,6 +29,8 @@ from fauna.parser.ast import (
     Savepoint,
     StartTransaction,
     Statement,
+    UndropDatabase,
+    UndropTable,
     UnlockTables,
     Use,
     UserVariable,
@@ -221,13 +225,43 @@ _TABLE_OPTIONS: Final = {
 
 
 def flashback(p: Stream) -> Statement:
-    """Parse FLASHBACK TABLE name TO TIMESTAMP time, FLASHBACK TRANSACTION 'name'."""
+    """Parse FLASHBACK TRANSACTION, TABLE or DATABASE."""
     p.advance()
-    if p.expect_any("TABLE", "TRANSACTION") == "TRANSACTION":
-        return FlashbackTransaction(p.string(), _flashback_mode(p))
-    table = table_name(p)
-    p.expect_words("TO", "TIMESTAMP")
-    return FlashbackTable(table, operation(p, OR), _flashback_mode(p))
+    what = p.expect_any("TABLE", "TRANSACTION", "DATABASE", "SCHEMA")
+    if what == "TRANSACTION":
+        name, on_conflict = p.string(), _on_conflict(p)
+        mode = _flashback_mode(p)
+        return FlashbackTransaction(name, mode, on_conflict or _on_conflict(p))
+    if what != "TABLE":
+        database = identifier(p)
+        if p.accept_words("TO", "TIMESTAMP"):
+            return FlashbackDatabase(database, operation(p, OR), _flashback_mode(p))
+        return UndropDatabase(database, identifier(p) if p.accept("TO") else None, _flashback_mode(p))
+    tables = [table_name(p)]
+    while p.accept(","):
+        tables.append(table_name(p))
+    if len(tables) > 1:
+        p.expect_words("TO", "TIMESTAMP")
+    elif not p.accept_words("TO", "TIMESTAMP"):
+        return UndropTable(tables[0], table_name(p) if p.accept("TO") else None, _flashback_mode(p))
+    return FlashbackTable(tuple(tables), operation(p, OR), _flashback_mode(p))
+
+
+def _on_conflict(p: Stream) -> str:
+    return p.expect_any("SKIP", "OVERWRITE") if p.accept_words("ON", "CONFLICT") else ""
+
+
+def fork(p: Stream) -> Statement:
+    """Parse FORK DATABASE name TO name [AS OF [TIMESTAMP] time]."""
+    p.advance()
+    p.expect_any("DATABASE", "SCHEMA")
+    source = identifier(p)
+    p.expect("TO")
+    target, moment = identifier(p), None
+    if p.accept_words("AS", "OF"):
+        p.accept("TIMESTAMP")
+        moment = operation(p, OR)
+    return ForkDatabase(source, target, moment, _flashback_mode(p))
 
 
 def _flashback_mode(p: Stream) -> FlashbackMode:

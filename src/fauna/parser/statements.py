@@ -135,6 +135,7 @@ _STATEMENTS: Final[dict[str, Callable[[Stream], Statement]]] = {
     "LOCK": _parser("admin", "lock"),
     "UNLOCK": _parser("admin", "unlock"),
     "FLASHBACK": _parser("admin", "flashback"),
+    "FORK": _parser("admin", "fork"),
     "FLUSH": _parser("flush", "flush"),
     "RESET": _parser("flush", "reset"),
     "USE": _parser("admin", "use"),

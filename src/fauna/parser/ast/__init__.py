@@ -1365,19 +1365,57 @@ class FlashbackMode(NamedTuple):
 
 @immutable
 class FlashbackTable(Statement):
-    """FLASHBACK TABLE … TO TIMESTAMP moment"""
+    """FLASHBACK TABLE tables TO TIMESTAMP moment"""
 
-    table: TableName
+    tables: tuple[TableName, ...]
     moment: Expr
     mode: FlashbackMode = FlashbackMode()
 
 
 @immutable
+class FlashbackDatabase(Statement):
+    """FLASHBACK DATABASE name TO TIMESTAMP moment"""
+
+    name: str
+    moment: Expr
+    mode: FlashbackMode = FlashbackMode()
+
+
+@immutable
+class UndropTable(Statement):
+    """FLASHBACK TABLE table [TO to]"""
+
+    table: TableName
+    to: TableName | None = None
+    mode: FlashbackMode = FlashbackMode()
+
+
+@immutable
+class UndropDatabase(Statement):
+    """FLASHBACK DATABASE name [TO to]"""
+
+    name: str
+    to: str | None = None
+    mode: FlashbackMode = FlashbackMode()
+
+
+@immutable
+class ForkDatabase(Statement):
+    """FORK DATABASE name TO to [AS OF TIMESTAMP moment]"""
+
+    name: str
+    to: str
+    moment: Expr | None = None
+    mode: FlashbackMode = FlashbackMode()
+
+
+@immutable
 class FlashbackTransaction(Statement):
-    """FLASHBACK TRANSACTION name"""
+    """FLASHBACK TRANSACTION name [ON CONFLICT on_conflict], which is "SKIP", "OVERWRITE" or absent."""
 
     name: str
     mode: FlashbackMode = FlashbackMode()
+    on_conflict: str = ""
 
 
 @immutable

@@ -51,7 +51,7 @@ def table(session: State, statement: ast.FlashbackTable) -> Result:
         raise error("WRONG_SYSTEM_TIME", text[:128], "expected a date and time")
     time_us = named_time(session, text, session.zone())
     with own_transaction(session, statement.mode) as transaction:
-        return _table(session, transaction, statement.table, time_us, statement.mode)
+        return _table(session, transaction, statement.tables[0], time_us, statement.mode)
 
 
 def _table(session: State, transaction: Transaction, name: ast.TableName, time_us: int, mode: ast.FlashbackMode) -> Result:

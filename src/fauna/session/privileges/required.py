@@ -309,8 +309,8 @@ def load_data(session: State, statement: ast.LoadData) -> Iterator[RequiredPrivi
 
 def flashback_table(session: State, statement: ast.FlashbackTable) -> Iterator[RequiredPrivilege]:
     """Require all row privileges on all columns: FLASHBACK reads history and inserts, updates and deletes whole rows."""
-    for requirement in on_table(session, statement.table, *ANY_OF_ROWS):
-        yield requirement._replace(columns=None)
+    for name in statement.tables:
+        yield from [each._replace(columns=None) for each in on_table(session, name, *ANY_OF_ROWS)]
 
 
 def admin_tables(session: State, statement: ast.AdminTables) -> Iterator[RequiredPrivilege]:
