@@ -29,7 +29,7 @@ def run(server: Server, database: str, *statements: str) -> None:
 
 def commits(server: Server, *arguments: Any, **login: Any) -> list[tuple[str, int, int]]:
     rows = server.query(f"CALL fauna.commits({', '.join(['%s'] * len(arguments))})", arguments, **login)
-    return [row[5:] for row in rows if row[0] == "commit"]
+    return [row[5:8] for row in rows if row[0] == "commit"]
 
 
 def test_commits_name_tables_rows_and_definitions_newest_first(server: Server) -> None:

@@ -12,6 +12,7 @@ consumer keeps its own position.
     table_definitions.py   the tables that exist at a block, and the stored order of their columns
     event.py               an event as JSON; json_values.py: stored values as JSON; position.py: stream positions
     chain_rows.py          the chains as the tables fauna.blocks, fauna.changes and fauna.transactions
+    commits.py             summaries of the latest commits; statement_kinds.py: the kinds of statement in one
     row_history.py         the versions of one row
 
 Invariants

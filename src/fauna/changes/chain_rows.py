@@ -135,7 +135,14 @@ def _transactions(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[Ro
             yield (
                 first.transaction, ",".join(map(str, shards)), ",".join([f"{each.shard}:{each.height}" for each in found]),
                 shown(first.time_us), first.user, sum([header.changes for header in found]),
+                partial(_statements, chains, found),
             )  # fmt: skip
+
+
+def _statements(chains: _Chains, headers: list[Header]) -> str:
+    from fauna.changes.statement_kinds import contents_of, kinds_of
+
+    return kinds_of(headers, [contents_of(chains.readers[header.shard], header) for header in headers]).text()
 
 
 def _times_of(chains: _Chains, gtrid: str, within_us: tuple[int, int]) -> list[tuple[int, int]]:
@@ -272,6 +279,11 @@ class _Cursor(RowCursor):
             return self.start(())
         self._chains = self._chains or _Chains(source)
         self.start(self._make(self._chains, Bounds(limits["shard"], limits["height"], limits["time"], gtrid), until_us))
+
+    def Column(self, place: int) -> Any:  # noqa: N802
+        """Return a value. One that needs the block's changes is a function in the row, so only queries that use it pay."""
+        value = super().Column(place)
+        return value() if callable(value) else value
 
     def Close(self) -> None:  # noqa: N802
         super().Close()

@@ -6,28 +6,21 @@ the chain records them: a row that gets another primary key may count twice.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Generator, Sequence
-from dataclasses import dataclass
-from functools import partial
+from dataclasses import dataclass, replace
 from typing import Final
 
-from fauna.bounded_cache import BoundedCache
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Table
-from fauna.chain.encoding import RESET, RESHARDING, SCHEMA, Header, decode_header, read_text
+from fauna.chain.encoding import RESET, Header, decode_header
 from fauna.changes import table_definitions
 from fauna.changes.reader import ChangeSource
-from fauna.changes.recopied_rows import without_recopied
+from fauna.changes.statement_kinds import LARGE, ObjectChange, contents_of, kinds_of, moves_rows
 from fauna.changes.table_definitions import TableDefinitions
 from fauna.changes.transaction_events import by_transaction, resets_of, table_changes
 from fauna.shard.reading_blocks import Blocks
 
 _BATCH: Final = 256
-_LARGE: Final = 1000
-"""The number of changes from which a block's counts are cached."""
-_COUNTS: Final[BoundedCache[bytes, Counter[str]]] = BoundedCache(1024)
-"""Changes by physical table name, by the block's Merkle root."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,14 +30,16 @@ class TableSummary:
     table: Table
     rows: int
     is_ddl: bool
+    statements: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class Summary:
-    """A commit: the header of its first block, and its tables. A commit to accounts or counters has none."""
+    """A commit: the header of its first block, its tables, and the other objects whose definitions it changed."""
 
     header: Header
     tables: tuple[TableSummary, ...]
+    objects: tuple[ObjectChange, ...]
 
 
 def newest_first(source: ChangeSource, since_us: int, until_us: int) -> Generator[Summary]:
@@ -82,40 +77,29 @@ def _summaries(source: ChangeSource, chains: Sequence[Blocks], heights: list[int
             heights[header.shard] = header.height
             if header.schema != header.height or header.shard != SINGLE_SHARD:
                 continue
-            if header.changes < _LARGE:
+            if header.changes < LARGE:
                 changes = table_definitions.defining(chains[header.shard].changes_at(header.height))
                 after, resets = table_definitions.after(after, header.shard, changes, source.columns), resets_of(changes)
             else:
                 after = source.definitions(chains, heights)
-        found.append(Summary(headers[0], _tables(chains, headers, before, after, resets)))
+        found.append(_summary(chains, headers, before, after, resets))
     return found
 
 
-def _tables(
+def _summary(
     chains: Sequence[Blocks], headers: list[Header], before: TableDefinitions, after: TableDefinitions, resets: frozenset[str]
-) -> tuple[TableSummary, ...]:
-    found: dict[int, TableSummary] = {}
+) -> Summary:
+    defined: list[Table] = []
     if before is not after:
         changes, emptied = table_changes(before, after)
-        emptied += [table for name, table in after.tables.items() if name in resets]
-        found = {table.id: TableSummary(table, 0, True) for table in [*[each.table for each in changes], *emptied]}
-    if len(headers) > 1 and not headers[0].user or headers[0].user == RESHARDING:  # the server has moved rows between shards
-        return tuple(found.values())
-    for header in headers:
-        for name, rows in _counts(chains[header.shard], header).items():
-            table = after.tables.get(name)
+        defined = [*[each.table for each in changes], *emptied, *[each for name, each in after.tables.items() if name in resets]]
+    blocks = [] if moves_rows(headers) else [(header, contents_of(chains[header.shard], header)) for header in headers]
+    kinds = kinds_of(headers, [contents for _, contents in blocks])
+    found = {table.id: TableSummary(table, 0, True, kinds.tables.get(table.physical, ())) for table in defined}
+    for header, contents in blocks:
+        for (name, kind), rows in contents.counts.items():
+            table = after.tables.get(name) if kind != RESET else None
             if table is not None and (header.shard == SINGLE_SHARD or placement_of(table).kind != "BROADCAST"):
-                known = found.get(table.id) or TableSummary(table, 0, False)
-                found[table.id] = TableSummary(table, known.rows + rows, known.is_ddl)
-    return tuple(found.values())
-
-
-def _counts(chain: Blocks, header: Header) -> Counter[str]:
-    counts = _COUNTS.get(header.root) if header.changes >= _LARGE else None
-    if counts is None:
-        read = partial(chain.changes_at, header.height)
-        changes = without_recopied(read) if header.schema == header.height else read()
-        counts = Counter(read_text(each, 1)[0] for each in changes if each[0] not in (RESET, SCHEMA))
-        if header.changes >= _LARGE:
-            _COUNTS.put(header.root, counts)
-    return counts
+                known = found.get(table.id) or TableSummary(table, 0, False, kinds.tables.get(name, ()))
+                found[table.id] = replace(known, rows=known.rows + rows)
+    return Summary(headers[0], tuple(found.values()), tuple(kinds.objects))

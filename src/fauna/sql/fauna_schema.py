@@ -137,6 +137,7 @@ COLUMNS: Final[dict[str, tuple[ResultColumn, ...]]] = {
         ("time", datetime_type(6)),
         ("user", varchar(255)),
         ("changes", BIGINT_TYPE),
+        ("statements", varchar(1024)),
     ),
     "follower": _columns(
         "follower",

@@ -283,6 +283,30 @@ def test_changes_and_transactions_are_rows(db: Database) -> None:
     assert rows(db, joined) == [(4,)]
 
 
+def test_a_commit_names_the_kinds_of_its_statements(db: Database) -> None:
+    for sql, expected in {
+        "INSERT INTO t VALUES (1, 0), (3, 30) ON DUPLICATE KEY UPDATE v = 12": "INSERT, UPDATE",
+        "DELETE FROM t WHERE id = 3": "DELETE",
+        "CREATE TABLE c (id INT PRIMARY KEY, t INT, FOREIGN KEY (t) REFERENCES t (id))": "CREATE TABLE",
+        "CREATE TABLE u LIKE t": "CREATE TABLE",
+        "INSERT INTO u SELECT * FROM t": "INSERT",
+        "ALTER TABLE u ADD w INT": "ALTER TABLE",
+        "ALTER TABLE u MODIFY v TINYINT": "ALTER TABLE",
+        "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.v = 1": "CREATE TRIGGER",
+        "RENAME TABLE t TO t2": "RENAME TABLE",
+        "DROP TRIGGER g": "DROP TRIGGER",
+        "TRUNCATE u": "TRUNCATE TABLE",
+        "DROP TABLE u": "DROP TABLE",
+        "CREATE VIEW w AS SELECT 1": "CREATE VIEW",
+        "CREATE PROCEDURE p() SELECT 1": "CREATE PROCEDURE",
+        "DROP DATABASE d": "DROP DATABASE",
+    }.items():
+        db.execute(sql)
+        commit = db.query("SELECT @@last_commit").scalar()
+        assert rows(db, "SELECT statements FROM fauna.transactions WHERE gtrid = %s", commit) == [(expected,)], sql
+        assert {(row[2], row[-1]) for row in rows(db, "CALL fauna.commits(1)") if row[2]} == {(commit, expected)}, sql
+
+
 def test_a_transaction_is_found_by_its_name_without_reading_the_others(db: Database, monkeypatch: pytest.MonkeyPatch) -> None:
     db.execute("INSERT INTO t SELECT id + 1000, v FROM t")
     db.execute("XA START 'Name'")

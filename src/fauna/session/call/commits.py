@@ -5,9 +5,11 @@ The column `kind` says what a row is:
     until    always first: the time up to which commits were examined
     erased   with a table that has been pruned: the time from which its history is kept
     commit   a table that a commit changed
+    object   a database, view, sequence, routine or event whose definition a commit changed
     more     last, if earlier commits were not examined: the `until` with which to continue
 
-A count of rows would reveal hidden rows, so a table is reported only to accounts that may read all of its rows.
+A count of rows would reveal hidden rows, so a table is reported only to accounts that may read all of its rows. Other
+objects are reported to the commit's author and to accounts that may read everything.
 """
 
 from __future__ import annotations
@@ -19,6 +21,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.access.history_privileges import required_for_history
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Table
+from fauna.catalog.sqlite.store import ACCOUNT, ROLE
 from fauna.chain.encoding import Malformed
 from fauna.changes import position
 from fauna.changes.reader import ChangeSource
@@ -46,6 +49,7 @@ _COLUMNS: Final = (
     ResultColumn("table", varchar(64)),
     ResultColumn("rows", BIGINT_TYPE),
     ResultColumn("ddl", BOOL_TYPE),
+    ResultColumn("statements", varchar(1024)),
 )
 
 
@@ -85,19 +89,26 @@ def _time_us(text: str | None, default: int) -> int:
 
 
 def _marker(kind: str, time_us: int) -> Row:
-    return (kind, shown(time_us), None, None, None, None, None, None)
+    return (kind, shown(time_us), None, None, None, None, None, None, None)
 
 
 def _rows(
     session: State, source: ChangeSource, limit: int, wanted: tuple[str | None, ...], since_us: int, until_us: int
 ) -> Iterator[Row]:
     from fauna.changes.commits import newest_first
+    from fauna.changes.statement_kinds import joined
 
     database, name, user = wanted
     readable: dict[int, bool] = {}
 
+    granted = session.security.granted_privileges
+    reads_everything = granted is None or not granted.lacks(RequiredPrivilege("SELECT"))
+
+    def is_wanted(schema: str, object_name: str) -> bool:
+        return schema != SCHEMA and database in (None, schema) and name in (None, object_name)
+
     def is_shown(table: Table) -> bool:
-        if table.schema == SCHEMA or database not in (None, table.schema) or name not in (None, table.name):
+        if not is_wanted(table.schema, table.name):
             return False
         if table.id not in readable:
             readable[table.id] = _may_read_all(session, table)
@@ -110,12 +121,25 @@ def _rows(
                 raise reason
             is_theirs = user in (None, header.user, header.user.rpartition("@")[0])
             tables = [each for each in summary.tables if is_theirs and is_shown(each.table)]
-            if examined == EXAMINED_MAX or (tables and not limit):
+            objects = [each for each in summary.objects if each.kind not in (ACCOUNT, ROLE) and is_wanted(*each[1:3])]
+            if not is_theirs or not (reads_everything or header.user == f"{session.client.user}@{session.client.host}"):
+                objects = []
+            if examined == EXAMINED_MAX or ((tables or objects) and not limit):
                 yield _marker("more", header.time_us)
                 return
-            limit -= bool(tables)
-            commit = ("commit", shown(header.time_us), header.transaction, header.user)
-            yield from [(*commit, each.table.schema, each.table.name, each.rows, int(each.is_ddl)) for each in tables]
+            limit -= bool(tables or objects)
+            commit = (shown(header.time_us), header.transaction, header.user)
+            for each in tables:
+                yield (
+                    "commit",
+                    *commit,
+                    each.table.schema,
+                    each.table.name,
+                    each.rows,
+                    int(each.is_ddl),
+                    joined(each.statements),
+                )
+            yield from [("object", *commit, each.database, each.name or None, 0, 1, each.statement) for each in objects]
 
 
 def _may_read_all(session: State, then: Table) -> bool:
