@@ -11,6 +11,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -90,16 +91,25 @@ def beside(data: Path, rows: int) -> Figures:
 
 
 def flashback(data: Path, rows: int) -> Figures:
-    """An UPDATE of a tenth of a table, and both kinds of FLASHBACK."""
+    """An UPDATE of a tenth of a table, and the ways to undo it.  With ON CONFLICT, a tenth of those rows have changed again."""
     update = f"UPDATE t SET n = n + 1 WHERE id <= {rows // 10}"
     with database.connect(path=data, database="bench") as db:
         db.execute(TABLE.format("t"))
         db.execute(FILL.format("t", "MD5(seq)", rows))
-        for kind in ("TABLE", "TRANSACTION"):
+        for kind in ("TABLE", "TRANSACTION", "TRANSACTION … EXPECT", "TRANSACTION … ON CONFLICT OVERWRITE"):
             before = now(db)
-            update_s = cpu_s(lambda: db.execute(update))
-            what = f"t TO TIMESTAMP '{before}'" if kind == "TABLE" else f"'{db.query('SELECT @@last_commit').scalar()}'"
-            undo_s = cpu_s(lambda: db.execute(f"FLASHBACK {kind} {what}"))  # noqa: B023
+            update_s = cpu_s(partial(db.execute, update))
+            undo = f"FLASHBACK TRANSACTION '{db.query('SELECT @@last_commit').scalar()}'"
+            if kind == "TABLE":
+                undo = f"FLASHBACK TABLE t TO TIMESTAMP '{before}'"
+            elif "EXPECT" in kind:
+                start = time.process_time()
+                undo += f" EXPECT '{db.query(f'{undo} DRY RUN')[0]['digest']}'"
+                yield "FLASHBACK TRANSACTION … DRY RUN, against its UPDATE", (time.process_time() - start) / update_s, "times"
+            elif "CONFLICT" in kind:
+                db.execute(f"{update} AND id % 10 = 0")
+                undo += " ON CONFLICT OVERWRITE"
+            undo_s = cpu_s(partial(db.execute, undo))
             assert db.query("SELECT SUM(n) FROM t").scalar() == 0
             yield f"FLASHBACK {kind}", undo_s, "s"
             yield f"FLASHBACK {kind}, against its UPDATE", undo_s / update_s, "times"
@@ -118,7 +128,7 @@ def main() -> None:
         with tempfile.TemporaryDirectory(prefix="faunadb-bench-") as scratch:
             for what, value, unit in PARTS[name](Path(scratch, "data"), options.rows):
                 line = (
-                    json.dumps({"what": what, "value": value, "unit": unit}) if options.json else f"{what:60}{value:9.3f} {unit}"
+                    json.dumps({"what": what, "value": value, "unit": unit}) if options.json else f"{what:68}{value:9.3f} {unit}"
                 )
                 print(line, flush=True)
 

@@ -330,6 +330,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "The query's rows kept changing, so its result may combine several commits; use REPEATABLE READ to read one state",
     ),
     "ROWS_HAVE_CHANGED": (1020, "HY000", "Record has changed since transaction '{}': {}"),
+    "CANNOT_UNDO": (1235, "42000", "Transaction '{}' cannot be undone: {}"),
     "NO_SUCH_TRANSACTION": (1397, "XAE04", "XAER_NOTA: Unknown transaction '{}'; fauna.transactions lists them"),
     "NO_LEDGER": (1429, "HY000", "No ledger of shard {} has the history up to {} UTC ({})"),
     "LEDGER_LOST": (1429, "HY000", "The ledger of {} has failed ({}); repeat the statement"),
@@ -347,7 +348,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "42000",
         "The row policies of '{}.{}' cannot be applied to that time, because its rows have since been given another placement",
     ),
-    "ALREADY_UNDONE": (1020, "HY000", "Transaction '{}' has been undone already, by the commit at {} UTC"),
+    "ALREADY_UNDONE": (1020, "HY000", "Transaction '{}' has already been undone{}"),
     "PROOF_DISCLOSES": (
         1143,
         "42000",

@@ -13,12 +13,11 @@ import pytest
 
 from fauna.errors import SqlError
 from fauna.execute.engine import configure
-from fauna.session.flashback import in_bulk
 from fauna.verification.verify import Request, verify
 from tests.extent import extent
 from tests.unit.session.history.moments import DAY_US, later, now
 from tests.unit.session.instances import connect, opened, reshard
-from tests.unit.session.running import ask, run_on
+from tests.unit.session.running import ask
 
 pytestmark = pytest.mark.configurations("shards")
 
@@ -186,29 +185,3 @@ def test_the_past_stands_still_while_others_write_and_drop_indexes(tmp_path: Pat
         allowed.release()
         writer.join()
         life.close()
-
-
-@pytest.mark.parametrize("shards", [1, 4])
-@pytest.mark.parametrize("seed", range(extent(1, 12)))
-def test_a_transaction_is_undone_alike_in_bulk_and_row_by_row(tmp_path, seed, shards, monkeypatch) -> None:
-    outcomes, in_bulk_counts, undo = [], [], in_bulk.undo
-    monkeypatch.setattr(in_bulk, "undo", lambda *arguments: in_bulk_counts.append(undo(*arguments)) or in_bulk_counts[-1])
-    for changes_min in (0, 1 << 60):
-        monkeypatch.setattr(in_bulk, "_CHANGES_MIN", changes_min)
-        life, commits, outcome = Life(tmp_path / str(changes_min), seed, shards), [], []
-        for _ in range(extent(60, 150)):
-            table = life.dice.choice(list(TABLES))
-            life.write(table)
-            commits += ask(life.session, "SELECT @@last_commit")[0]
-            if life.dice.random() < 0.4:
-                try:
-                    outcome.append(
-                        run_on(life.session, f"FLASHBACK TRANSACTION '{life.dice.choice(commits[-6:])}'").affected_rows
-                    )
-                except SqlError as problem:
-                    outcome.append(("error", problem.errno))
-                outcome += [life.rows(f"SELECT * FROM {name}") for name in TABLES]
-        life.close()
-        outcomes.append(outcome)
-    assert outcomes[0] == outcomes[1]
-    assert None in in_bulk_counts and any(in_bulk_counts)

@@ -39,6 +39,7 @@ _REPLY_BYTES: Final = 1 << 20
 _OPERATORS: Final = frozenset({"=", "<", "<=", ">", ">="})
 _OF_CATALOGS: Final = frozenset({
     "rows_at", "tables_named", "definitions_of", "last_of_lineage", "databases_named", "ended_at", "once_secured",
+    "lineage_since",
 })  # fmt: skip
 _copies: Final = FileCopies(Path())
 

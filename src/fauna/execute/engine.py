@@ -24,11 +24,12 @@ from fauna.ir.expressions import ANY_DEPTH
 from fauna.plan.compiler import Compiler
 from fauna.settings import Settings
 from fauna.shard.data_directory import COMMIT_LOG, DataDirectory
-from fauna.shard.scratch import ScratchPool
+from fauna.shard.interrupt import Watch
+from fauna.shard.scratch import ScratchPool, Workspace
 from fauna.shard.sqlite.compile.statements import SqliteDialect
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite.library import must_be_usable, must_encrypt
-from fauna.shard.sqlite.scratch import SqliteScratch
+from fauna.shard.sqlite.scratch import SqliteScratch, SqliteWorkspace
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import Callbacks, SqliteShard
 from fauna.shard.sqlite.transactions.engine import Engine as Engine  # noqa: PLC0414 (exported)
@@ -148,6 +149,11 @@ def without_tables(settings: Settings, configure: Configure) -> WithoutTables:
 def scratches(configure: Configure) -> ScratchPool:
     """Return a pool of scratch databases for queries over several shards."""
     return ScratchPool(partial(SqliteScratch, configure))
+
+
+def workspace(configure: Configure, watch: Watch | None) -> Workspace:
+    """Open a private database for a statement that `watch` can stop."""
+    return SqliteWorkspace(configure, watch)
 
 
 def stored_columns() -> StoredColumns:

@@ -54,6 +54,10 @@ class CatalogVersions(Protocol):
         """Return the latest definition of the table that was created with this id, if any: schema, name, definition, row_end."""
         ...
 
+    def lineage_since(self, lineage: int, time_us: int) -> Sequence[tuple[str, str, str]]:
+        """Return the later definitions of the table that was created with this id, oldest first: schema, name, definition."""
+        ...
+
     def databases_named(self, schema: str, since_us: int) -> Sequence[tuple[int | None, int, int]]:
         """Return generation, row_start and row_end of a database's definitions from that time on, oldest first."""
         ...
@@ -87,11 +91,9 @@ class Versions(Protocol):
         ...
 
     def turns(self, layout: Layout, keys: Sequence[Mapping[str, Stored]], after_us: int) -> Iterator[Turn]:
-        """Yield the beginnings and ends of versions of the rows with these keys after a time, in a table's latest layout."""
-        ...
+        """Yield the beginnings and ends of versions of the rows with these keys, after a time and within a layout.
 
-    def tables_changed(self, height: int) -> dict[str, set[int]]:
-        """Return the kinds of changes that a block has for each table. Not on a cluster."""
+        Those of DDL statements are left out.  A standalone server yields the turns of all other rows too."""
         ...
 
     def catch_up(self, height: int, *, stop: Callable[[], bool] = lambda: False) -> None:

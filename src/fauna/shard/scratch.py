@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import Protocol
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Protocol
 
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Params, Rows
@@ -37,6 +37,25 @@ class Scratch(Protocol):
 
     def clear(self) -> bool:
         """Delete all rows, and forget the tables. Return False if the database cannot be used again."""
+        ...
+
+    def close(self) -> None: ...
+
+
+class Workspace(Protocol):
+    """A private database for one statement of one thread.  Its TEMP tables spill to disk, and its statements are atomic."""
+
+    def add(self, table: str, rows: Sequence[Row], *, is_new: bool = True) -> None:
+        """Insert rows.  Unless `is_new`, those that a unique index has already are left out."""
+        ...
+
+    def run(self, sql: str, params: Params = ()) -> int:
+        """Run a statement, and return the number of rows that it has changed."""
+        ...
+
+    def rows(self, sql: str, params: Params = ()) -> Iterator[tuple[Any, ...]]: ...
+    def define(self, name: str, function: Callable[..., Any]) -> None:
+        """Make a function available to SQL."""
         ...
 
     def close(self) -> None: ...

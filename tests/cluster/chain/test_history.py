@@ -23,6 +23,7 @@ from fauna.link.server_link import ServerLink
 from tests.api.client import Client
 from tests.cluster.chain.conftest import started
 from tests.cluster.chain.support import Timeline, behind_the_back, events, now, payloads, problems, query_node, rows
+from tests.generators.mistakes import Refused, case_count, undo_mistakes
 from tests.harness.local_cluster import until
 from tests.harness.server import PASSWORD
 from tests.harness.statements import errno
@@ -239,6 +240,32 @@ def test_flashback(client, key):
     assert errno(client, "FLASHBACK TABLE t TO TIMESTAMP @then") == 1452
     run(client, "DELETE FROM c WHERE n = 8", "FLASHBACK TABLE t TO TIMESTAMP @then")
     assert (rows(client, "SELECT * FROM t"), rows(client, "SELECT * FROM c")) == (before, [(1,), (2,)])
+
+
+def undo_random_mistakes(client, seeds: range) -> None:
+    def ask(sql: str):
+        try:
+            return run(client, sql)
+        except pymysql.MySQLError as problem:
+            raise Refused(*problem.args) from problem
+
+    def is_copied(table: str) -> bool:
+        with suppress(pymysql.MySQLError):
+            return bool(run(client, f"SELECT COUNT(*) FROM {table} FOR SYSTEM_TIME AS OF NOW(6)"))
+        return False
+
+    undo_mistakes(ask, seeds, lambda: None, lambda table: until(lambda: is_copied(table), "a copy has not ended"))
+    assert problems(client) == []
+
+
+def test_random_mistakes_are_undone(client):
+    undo_random_mistakes(client, range(3))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("first", range(0, case_count(250), 25))
+def test_many_random_mistakes_are_undone(client, first):
+    undo_random_mistakes(client, range(1000 + first, 1025 + first))
 
 
 @pytest.mark.long

@@ -198,8 +198,9 @@ def test_flashback_transaction_ignores_the_dropped_column(db: Database, options:
     assert "hidden" not in repr(rows(db, f"{undo} DRY RUN"))
     db.execute(undo)
     assert rows(db, "SELECT * FROM t ORDER BY id") == [(1, 10), (2, 20)]
-    with pytest.raises(Error, match="altered or truncated since"):
-        db.execute(f"FLASHBACK TRANSACTION '{earlier}'")
+    assert "hidden" not in repr(rows(db, f"FLASHBACK TRANSACTION '{earlier}' DRY RUN"))
+    db.execute(f"FLASHBACK TRANSACTION '{earlier}'")
+    assert rows(db, "SELECT * FROM t") == []
 
 
 @pytest.mark.parametrize("later", ["COMMENT 'x'", "FORCE", "ADD y INT NOT NULL, FORCE; ALTER TABLE t DROP y, ALGORITHM=INSTANT"])

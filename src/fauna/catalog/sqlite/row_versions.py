@@ -15,8 +15,6 @@ CHANGED_SINCE: Final = "changed_since"
 """A hidden column, if `Past.can_rewind`: `changed_since = t` selects by rowid each row that has changed after t, as it was at t.
 
 Its columns are NULL if it did not exist."""
-CHANGED_AT: Final = "changed_at"
-"""Like `CHANGED_SINCE`, for the rows that the commit at t has changed, as they were before it."""
 ROW_START: Final = "row_start"
 ROW_END: Final = "row_end"
 CURRENT: Final = (1 << 63) - 1

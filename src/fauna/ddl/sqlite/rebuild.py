@@ -347,7 +347,7 @@ def _hashed(column: Column, value: Stored) -> Stored:
 
 def _copy(work: DdlWork, old: Table, new: Table, *, ignore: bool) -> None:
     before = {column.number: column for column in old.columns}
-    values = {each.physical: _encrypted_value(work, old, new, each, before) for each in new.columns if not each.generated}
+    values = {each.physical: rebuilt_value(work, old, new, each, before) for each in new.columns if not each.generated}
     start = len(work.script)
     work.script += _null_guard(work, old, new, before)
     work.script.append(tables.create_table(new, work.context))
@@ -396,10 +396,10 @@ def _null_guard(work: DdlWork, old: Table, new: Table, before: Mapping[int, Colu
     return script
 
 
-def _encrypted_value(work: DdlWork, old: Table, new: Table, column: Column, before: Mapping[int, Column]) -> str:
+def rebuilt_value(work: DdlWork, old: Table, new: Table, column: Column, before: Mapping[int, Column]) -> str:
     """Return the SQL that copies a ciphertext, or re-encrypts the value if necessary."""
     previous = before.get(column.number)
-    if previous is not None and _keeps_ciphertext(old, new, previous, column):
+    if previous is not None and keeps_ciphertext(old, new, previous, column):
         return previous.physical
     value = _copied_value(work, old, new, column, previous)
     function = "encrypt_("
@@ -408,7 +408,7 @@ def _encrypted_value(work: DdlWork, old: Table, new: Table, column: Column, befo
     return encrypted(new, column, value, lambda part: _copied_value(work, old, new, part, before.get(part.number)), function)
 
 
-def _keeps_ciphertext(old: Table, new: Table, previous: Column, column: Column) -> bool:
+def keeps_ciphertext(old: Table, new: Table, previous: Column, column: Column) -> bool:
     if not previous.is_encrypted or previous.secret != column.secret:
         return False
     same = old.secret_name(previous) == new.secret_name(column) if column.is_deterministic else _keeps_places(old, new)
@@ -426,7 +426,7 @@ def rewrites_secrets(old: Table, new: Table) -> bool:
             if column.is_hashed and (column.default is not None or not column.nullable):
                 return True
         elif previous.is_encrypted or column.is_encrypted:
-            if not _keeps_ciphertext(old, new, previous, column):
+            if not keeps_ciphertext(old, new, previous, column):
                 return True
         elif column.is_hashed and not previous.is_hashed:
             return True
@@ -521,7 +521,7 @@ def _over_new_row(work: DdlWork, old: Table, new: Table, text: str, column: Colu
             )
         if named.generated:
             values.append(f"{_over_new_row(work, old, new, named.generated, named)} AS {named.physical}")
-        elif (value := _encrypted_value(work, old, new, named, before)) != named.physical:
+        elif (value := rebuilt_value(work, old, new, named, before)) != named.physical:
             values.append(f"{value} AS {named.physical}")
     sql = stored_expression(work.context, new, text, column)
     return f"(SELECT {sql} FROM (SELECT {', '.join(values)}))" if values else sql

@@ -207,8 +207,9 @@ class RemoteVersions:
 
     def turns(self, layout: RemoteLayout, keys: Sequence[Mapping[str, Stored]], after_us: int) -> Iterator[Turn]:
         versions: Iterator[Any] = (version for key in keys for version in self.of_row(layout, key))
+        after_us = max(after_us, layout.row_start)
         for *row, start_us, end_us in versions:
-            yield from [(us, tuple(row), sign) for us, sign in ((start_us, 1), (end_us, -1)) if after_us < us < CURRENT]
+            yield from [(us, tuple(row), sign) for us, sign in ((start_us, 1), (end_us, -1)) if after_us < us < layout.row_end]
 
     def begun(self, name: str, time_us: int) -> Iterator[tuple[RemoteLayout, Row]]:
         for layout in [each for each in self.layouts(name) if each.row_start == time_us]:

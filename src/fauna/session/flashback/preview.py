@@ -37,7 +37,7 @@ COLUMNS: Final = (
 class Difference(NamedTuple):
     """One row that an undo changes. The rows are encoded, with the stored `columns`; b"" means that the row is absent.
 
-    expected  the row as the undone transaction left it; it differs from `current` in a conflict
+    expected  the row with the values that the undone transaction left in its conflicting cells; otherwise `current`
     """
 
     table: Table
@@ -56,35 +56,53 @@ class Difference(NamedTuple):
 class Preview:
     """A diff of any size, of which at most `listed` rows are kept. Conflicts are preferred, and then deletions."""
 
-    def __init__(self, differences: Iterable[Difference], listed: int = 0) -> None:
+    def __init__(self, differences: Iterable[Difference] = (), listed: int = 0) -> None:
         self._rows: Counter[tuple[str, str]] = Counter()
         self._conflicts: Counter[tuple[str, str]] = Counter()
         self._ops: dict[str, Counter[tuple[str, str]]] = {op: Counter() for op in _OPS}
-        self._listed = listed
+        self.listed = listed
+        self.settles_conflicts = False  # the statement says what to do about them
         self._kept: dict[str, list[tuple[int, Row]]] = {"conflict": [], "deletion": [], "change": []}  # with their positions
         self._shapes: dict[int, RowShape] = {}
-        room = dict.fromkeys(self._kept, LISTED_CHARACTERS_MAX)
-        hashed = hashlib.sha256()
-        for position, each in enumerate(_by_primary_key(differences)):
-            hashed.update(encode_row((each.table.schema, each.table.name, each.key, each.current, each.restored)))
-            name, kind = (each.table.schema, each.table.name), "change" if each.current == each.expected else "conflict"
+        self._room = dict.fromkeys(self._kept, LISTED_CHARACTERS_MAX)
+        self._hashed = hashlib.sha256()
+        for each in _by_primary_key(differences):
+            self._hashed.update(encode_row((each.table.schema, each.table.name, each.key, each.current, each.restored)))
+            name = each.table.schema, each.table.name
             self._rows[name] += 1
-            self._conflicts[name] += kind == "conflict"
             self._ops[each.op][name] += 1
-            group = "deletion" if kind == "change" and each.op == "DELETE" else kind
-            if len(self._kept[group]) < listed and room[group] > 0:
-                self._kept[group].append((position, self._row(kind, each)))
-                room[group] -= len(each.current) + len(each.restored) + len(each.expected)
-        self.digest = hashed.hexdigest()[:32]
+            self.add_row("deletion" if each.op == "DELETE" else "change", each)
+
+    def add_table(self, table: Table, counts: Iterable[tuple[str, int, int]], digest: bytes) -> None:
+        """Count a table's changes, given as the number of rows and of conflicts for each `Difference.op`."""
+        name = table.schema, table.name
+        self._hashed.update(encode_row((*name, digest)))
+        for op, rows, conflicts in counts:
+            self._rows[name] += rows
+            self._ops[op][name] += rows
+            self._conflicts[name] += conflicts
+
+    def add_row(self, group: str, each: Difference) -> bool:
+        """List a "conflict", a "deletion" or another "change", and return whether there was room for it."""
+        if len(self._kept[group]) >= self.listed or self._room[group] <= 0:
+            return False
+        position = sum(map(len, self._kept.values()))
+        self._kept[group].append((position, self._row("conflict" if group == "conflict" else "change", each)))
+        self._room[group] -= len(each.current) + len(each.restored) + len(each.expected)
+        return True
+
+    @property
+    def digest(self) -> str:
+        return self._hashed.hexdigest()[:32]
 
     @property
     def has_conflicts(self) -> bool:
-        return self._conflicts.total() > 0
+        return self._conflicts.total() > 0 and not self.settles_conflicts
 
     def rows(self) -> list[Row]:
         blank, digest = (None,) * 5, None if self.has_conflicts else self.digest
         counts = [self._conflicts, *self._ops.values()]
-        listed = [each for group in self._kept.values() for each in group][: self._listed]
+        listed = [each for group in self._kept.values() for each in group][: self.listed]
         return [
             ("total", None, None, *blank, self._rows.total(), digest, *(each.total() for each in counts)),
             *(
@@ -115,7 +133,7 @@ def _by_primary_key(differences: Iterable[Difference]) -> Iterator[Difference]:
             key = {column.physical for column in key_columns(table)}
             places = [at for at, name in enumerate(each.columns) if name in key]
             is_paired = table.rowid_column is not None and {column.physical for column in placement_of(table).columns} <= key
-            if not places or is_paired or each.current != each.expected:
+            if not places or is_paired:
                 yield each
                 continue
             tables[table.id] = table, each.columns

@@ -94,31 +94,42 @@ class ShardRows:
 
     def current(self, row: Row) -> Row | None:
         """Lock and return the row that has exactly this row's key."""
-        found = self.with_equal_key(row)
+        layout = self._layout
+        found = next(iter(self._locked(f"{layout.row_condition(self.key(row))} LIMIT 1")), None)
         return found if found is not None and self.key(found) == self.key(row) else None
 
-    def with_equal_key(self, row: Row) -> Row | None:
-        """Lock and return the row whose key equals this row's in its collation."""
+    def with_values(self, columns: Sequence[str], values: Sequence[Row]) -> list[Row]:
+        """Lock and return the rows that have one of these combinations of values, by the columns' collations."""
+        layout = self._layout
+        if list(columns) == [ROWID]:
+            return self._locked(layout.any_of([(row_key_of(cast(int, row_id)),) for (row_id,) in values]))
+        by_name = {column.physical: layout.codecs[at] for at, column in enumerate(layout.table.columns)}
+        codecs = [by_name[name] for name in columns]
+        if len(codecs) == 1:
+            return self._locked(f"{codecs[0].name} IN ({', '.join([codecs[0].literal(value) for (value,) in values])})")
+        equal = [[f"{codec.name} = {codec.literal(value)}" for codec, value in zip(codecs, row, strict=True)] for row in values]
+        return self._locked(" OR ".join(map(" AND ".join, equal)))
+
+    def _locked(self, condition: str) -> list[Row]:
         layout, lock = self._layout, self._branch.before_scan(EXCLUSIVE)
-        query = f"SELECT {layout.selected(self._fetched)} FROM {layout.name} WHERE {layout.row_condition(self.key(row))} LIMIT 1"
-        for raw in self._branch.fetch(layout, query + lock):
-            pairs = zip(self._fetched, raw, strict=True)
-            return self._row(self._fetched, [None if each is None else layout.codecs[at].decode(each) for at, each in pairs])
-        return None
+        found = self._branch.fetch(layout, f"SELECT {layout.selected(self._fetched)} FROM {layout.name} WHERE {condition}{lock}")
+        return [self._row(self._fetched, layout.decoded(self._fetched, raw).values()) for raw in found]
+
+    def all(self) -> Iterator[Row]:
+        """Lock and yield all rows."""
+        layout, branch = self._layout, self._branch
+        scan = plan_scan(layout, [], [], [at for at in self._fetched if at < layout.width])
+        for fetched in Fetcher(branch.fetch, branch.numbers, PAGE_ROWS_MAX).rows(layout, scan, (), branch.before_scan(EXCLUSIVE)):
+            yield self._row(scan.fetched, fetched)
 
     def differences(self, versions: Iterable[Row]) -> Iterator[Change]:
         """Lock all rows, and yield the current and the earlier form of each that differs from these versions."""
-        layout, branch = self._layout, self._branch
-        scan = plan_scan(layout, [], [], [at for at in self._fetched if at < layout.width])
         with closing(connect_to_scratch()) as connection:
             scratch: Any = connection
             scratch.execute("BEGIN; CREATE TABLE earlier (key BLOB PRIMARY KEY, row BLOB)")
             rows = ((encode_row(self.key(row)), encode_row(self.comparable(row))) for row in versions)
             scratch.executemany("INSERT INTO earlier VALUES (?, ?)", rows)
-            for fetched in Fetcher(branch.fetch, branch.numbers, PAGE_ROWS_MAX).rows(
-                layout, scan, (), branch.before_scan(EXCLUSIVE)
-            ):
-                row = self._row(scan.fetched, fetched)
+            for row in self.all():
                 found = scratch.execute(
                     "DELETE FROM earlier WHERE key = ? RETURNING row", (encode_row(self.key(row)),)
                 ).fetchall()

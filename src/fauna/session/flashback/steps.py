@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Final
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Table, is_reserved
 from fauna.errors import SqlError, unsupported
-from fauna.nodes import immutable
 from fauna.parser import ast
 from fauna.result import Result
 from fauna.session.audit import hooks
@@ -17,7 +16,7 @@ from fauna.session.flashback.preview import COLUMNS, LISTED, Difference, Preview
 from fauna.shard.chained import ChainedShard
 from fauna.shard.engine_errors import InterruptedByDdl, NoSuchObject
 from fauna.shard.shard import Transaction
-from fauna.sqltypes import MustWait, Row, Stored
+from fauna.sqltypes import MustWait, Row
 from fauna.txn.history import Past
 
 if TYPE_CHECKING:
@@ -26,19 +25,6 @@ if TYPE_CHECKING:
 
 CHANGES_MAX: Final = 100_000
 COUNTERS: Final = "auto_increment"
-
-
-@immutable
-class Undo:
-    """A row to restore: its expected current value and its target value; None means that the row is absent."""
-
-    table: Table
-    shard: int
-    key: int
-    columns: tuple[str, ...]
-    expected: tuple[Stored, ...] | None
-    wanted: tuple[Stored, ...] | None
-    remote: ShardRows | None = None
 
 
 @contextmanager
@@ -107,11 +93,16 @@ def previewed(mode: ast.FlashbackMode, differences: Iterable[Difference]) -> Pre
     """Return the preview of a dry run. Otherwise check the digest, if one is expected."""
     if mode.dry_run:
         return Preview(differences, LISTED if mode.limit is None else mode.limit)
-    if mode.digest is not None and Preview(differences).digest != mode.digest:
+    if mode.digest is not None:
+        must_be_expected(mode, Preview(differences))
+    return None
+
+
+def must_be_expected(mode: ast.FlashbackMode, preview: Preview) -> None:
+    if mode.digest is not None and preview.digest != mode.digest:
         raise SqlError(
             1020, "HY000", "Record has changed since the dry run; repeat the dry run and put its new digest in the EXPECT clause"
         )
-    return None
 
 
 def finish(session: State, changes: int, preview: Preview | None) -> Result:
@@ -149,10 +140,6 @@ def highest_row_id(transaction: Transaction, shard: int, table: Table) -> int:
 def distinct_shards(session: State, table: Table) -> range:
     """Return the shards that together hold each row of the table once."""
     return range(1 if placement_of(table).kind == "BROADCAST" else session.storage.catalog.slots.shards)
-
-
-def table_named(session: State, physical: str) -> Table | None:
-    return session.storage.catalog.table_by_id(int(physical[1:])) if physical[:1] == "t" and physical[1:].isdigit() else None
 
 
 def is_restored(physical: str, table: Table | None) -> bool:

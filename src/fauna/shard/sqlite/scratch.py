@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from itertools import chain
-from typing import Final
+from typing import Any, Final
 
 import apsw
 
@@ -32,10 +32,12 @@ _INSERT_VALUES: Final = 1024
 class SqliteScratch:
     """The SQLite implementation of `fauna.shard.scratch.Scratch`."""
 
+    _JOURNAL = "OFF"
+
     def __init__(self, configure: Configure) -> None:
         connection = connect_to_scratch()
         connection.execute(f"PRAGMA temp.cache_size = -{_CACHE_KIB}")
-        connection.execute("PRAGMA temp.journal_mode = OFF")
+        connection.execute(f"PRAGMA temp.journal_mode = {self._JOURNAL}").fetchall()
         connection.execute(f"PRAGMA analysis_limit = {_ANALYZED_ROWS}").fetchall()
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DDL, 0)
@@ -90,10 +92,10 @@ class SqliteScratch:
             raise
         return self._handle.connection.changes()
 
-    def add(self, table: str, rows: Sequence[Row]) -> None:
+    def add(self, table: str, rows: Sequence[Row], *, is_new: bool = True) -> None:
         if not rows:
             return
-        width = len(rows[0])
+        width, verb = len(rows[0]), "INSERT" if is_new else "INSERT OR IGNORE"
         places = f"({', '.join('?' * width)})"
         at_once = min(_INSERT_ROWS, _INSERT_VALUES // width)
         together = len(rows) - len(rows) % at_once if at_once > 1 else 0
@@ -102,11 +104,11 @@ class SqliteScratch:
             execute = self._handle.connection.execute
             try:
                 if together:
-                    insert = f"INSERT INTO {table} VALUES {', '.join([places] * at_once)}"
+                    insert = f"{verb} INTO {table} VALUES {', '.join([places] * at_once)}"
                     for first in range(0, together, at_once):
                         execute(insert, tuple(chain.from_iterable(rows[first : first + at_once])))
                 if together < len(rows):
-                    self._handle.connection.executemany(f"INSERT INTO {table} VALUES {places}", rows[together:])
+                    self._handle.connection.executemany(f"{verb} INTO {table} VALUES {places}", rows[together:])
             except apsw.Error as raised:
                 self._failed = True
                 raise translate(raised) from None
@@ -142,3 +144,26 @@ class SqliteScratch:
     def _run(self, sql: str) -> None:
         self._handle.guard.start(None, inline=False)
         self._handle.connection.execute(sql)
+
+
+class SqliteWorkspace(SqliteScratch):
+    """The SQLite implementation of `fauna.shard.scratch.Workspace`."""
+
+    _JOURNAL = "DELETE"
+
+    def __init__(self, configure: Configure, watch: Watch | None) -> None:
+        super().__init__(configure)
+        self._watch = watch
+
+    def run(self, sql: str, params: Params = ()) -> int:
+        return self._change(sql, params, self._watch)
+
+    def rows(self, sql: str, params: Params = ()) -> Iterator[tuple[Any, ...]]:
+        self._handle.guard.start(self._watch, inline=False)
+        try:
+            yield from self._handle.connection.execute(sql, params)
+        except apsw.Error as raised:
+            raise translate(raised) from None
+
+    def define(self, name: str, function: Callable[..., Any]) -> None:
+        self._handle.connection.create_scalar_function(name, function)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 import re
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
@@ -12,12 +13,15 @@ import pytest
 
 from fauna.clock import shown
 from fauna.errors import SqlError
+from fauna.execute.engine import configure
 from fauna.session.flashback import table as flashback_table
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from fauna.shard.engine_errors import NoSuchObject
-from tests.unit.session.instances import connect
+from fauna.verification.verify import Request, verify
+from tests.generators.mistakes import Refused, case_count, undo_mistakes
+from tests.unit.session.instances import connect, opened, reshard
 from tests.unit.session.running import ask
 
 pytestmark = pytest.mark.configurations("node")
@@ -172,19 +176,19 @@ def test_a_transaction_is_undone(node: Instance, session: Session) -> None:
     ask(session, "INSERT INTO t VALUES (6, 'f', 6)")
     ask(session, f"FLASHBACK TRANSACTION '{name}'")
     assert rows(session) == [*before, *ask(session, "SELECT * FROM t WHERE id = 6")]
-    refused(session, f"FLASHBACK TRANSACTION '{name}'", 1020, r"d\.t\(id=\d")
+    refused(session, f"FLASHBACK TRANSACTION '{name}'", 1020, "already been undone")
 
 
 def test_later_changes_are_in_the_way(node: Instance, session: Session) -> None:
     ask(session, "INSERT INTO t VALUES (1, 'a', 1), (2, 'b', 2)")
     ask(session, "UPDATE t SET n = 10 WHERE id <= 2")
     name = last_transaction(node)
-    ask(session, "UPDATE t SET v = 'later' WHERE id = 2")
+    ask(session, "UPDATE t SET n = 11 WHERE id = 2")
     before = rows(session)
     with pytest.raises(SqlError) as caught:
         ask(session, f"FLASHBACK TRANSACTION '{name}'")
     assert caught.value.errno == 1020
-    assert re.search(r"transaction '\S+': d\.t\(id=2\)$", caught.value.message)
+    assert re.search(r"transaction '\S+': 1 row conflicts: d\.t\(id=2\) in n\. Add ON CONFLICT SKIP", caught.value.message)
     assert rows(session) == before
     refused(session, "FLASHBACK TRANSACTION 'nobody'", 1397, "Unknown transaction 'nobody'")
     refused(session, "FLASHBACK TRANSACTION '0:999999'", 1397, "Unknown transaction")
@@ -224,3 +228,39 @@ def test_a_row_is_restored_beside_one_that_took_its_row_id_after_a_restart(tmp_p
         ask(session, "INSERT INTO d.r VALUES ('z', 1)")
         ask(session, "UPDATE IGNORE d.r SET n = 2")
         assert ask(session, "SELECT GROUP_CONCAT(k ORDER BY k), SUM(n) FROM d.r") == [("a,b,c,d,w,x,y,z", 16)]
+
+
+# ── random mistakes ──
+
+CASES_AT_ONCE = 25
+
+
+def undo_random_mistakes(path: Path, shards: int, seeds: range, *, reshards: bool) -> Counter[str]:
+    def run(sql: str) -> list[tuple[object, ...]]:
+        try:
+            return ask(session, sql)
+        except SqlError as problem:
+            raise Refused(problem.errno, problem.message) from problem
+
+    with closing(opened(path, shards)) as node:
+        session = connect(node)
+        for sql in ("CREATE DATABASE d", "USE d"):
+            ask(session, sql)
+        counts = undo_mistakes(run, seeds, lambda: reshard(session, "shards_add(1)") if reshards else None)
+    assert verify(path, configure, Request()).findings == []
+    return counts
+
+
+@pytest.mark.parametrize("shards", [1, 4])
+def test_random_mistakes_are_undone(tmp_path: Path, shards: int) -> None:
+    counts = undo_random_mistakes(tmp_path, shards, range(shards * 100, shards * 100 + CASES_AT_ONCE), reshards=shards > 1)
+    assert counts["clean"] and counts["1020"] and counts["ON CONFLICT SKIP"] + counts["ON CONFLICT OVERWRITE"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("shards", [1, 4])
+@pytest.mark.parametrize("first", range(0, case_count(10_000), 10 * CASES_AT_ONCE))
+def test_many_random_mistakes_are_undone(tmp_path: Path, shards: int, first: int) -> None:
+    for at, start in enumerate(range(first, min(first + 10 * CASES_AT_ONCE, case_count(10_000)), CASES_AT_ONCE)):
+        seed = shards * 1_000_000 + start
+        undo_random_mistakes(tmp_path / str(at), shards, range(seed, seed + CASES_AT_ONCE), reshards=at % 3 == 0)

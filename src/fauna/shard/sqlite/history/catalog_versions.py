@@ -23,6 +23,10 @@ _LAST: Final = (
     "SELECT schema, name, definition, row_end FROM h_catalog_entries WHERE kind = 'table' "
     "AND ?1 IN (json_extract(definition, '$.id'), json_extract(definition, '$.origin')) ORDER BY row_end DESC LIMIT 1"
 )
+_SINCE: Final = (
+    "SELECT schema, name, definition FROM h_catalog_entries WHERE kind = 'table' AND row_start > ?2 "
+    "AND ?1 IN (json_extract(definition, '$.id'), json_extract(definition, '$.origin')) ORDER BY row_start"
+)
 _DATABASES: Final = (
     "SELECT json_extract(definition, '$.generation'), row_start, row_end FROM h_catalog_entries "
     "WHERE kind = 'database' AND schema = ?1 AND row_end > ?2 ORDER BY row_start"
@@ -62,6 +66,9 @@ class CatalogVersions:
 
     def last_of_lineage(self, lineage: int) -> Sequence[tuple[str, str, str, int]]:
         return self._versions.rows(_LAST, (lineage,))
+
+    def lineage_since(self, lineage: int, time_us: int) -> Sequence[tuple[str, str, str]]:
+        return self._versions.rows(_SINCE, (lineage, time_us))
 
     def databases_named(self, schema: str, since_us: int) -> Sequence[tuple[int | None, int, int]]:
         return self._versions.rows(_DATABASES, (schema, since_us))

@@ -35,7 +35,6 @@ class CannotRewind(Exception):
 class _Undone:
     """The content of a connection's `undone`: the rows of a version table as of block `base`.
 
-    last         the last block whose changes it may have, or None for any
     complete_to  it has every row that changed up to this block
     lookups      the number of searches for single keys
     searches     how often each combination of columns has been searched
@@ -43,7 +42,6 @@ class _Undone:
 
     table: str
     base: int
-    last: int | None
     complete_to: int
     lookups: int = 0
     searches: dict[tuple[str, ...], int] = field(default_factory=dict)
@@ -52,27 +50,24 @@ class _Undone:
 class Rewound:
     """A table's rows as of a block, in a snapshot of the shard's file. After an error, its reader cannot be reused."""
 
-    def __init__(self, reader: Reader, layout: Layout, base: int, last: int | None = None) -> None:
-        """Take the snapshot. Raise CannotRewind if it is clear already that the rows cannot be found.
-
-        With `last`, later blocks are ignored. Only `UNDONE` has a meaning then.
-        """
+    def __init__(self, reader: Reader, layout: Layout, base: int) -> None:
+        """Take the snapshot. Raise CannotRewind if it is clear already that the rows cannot be found."""
         self.reader, self.layout = reader, layout
         reader.connection.execute("BEGIN")
-        self._head = reader.height() if last is None else last
+        self._head = reader.height()
         if not layout.rowid or not reader.connection.table_exists("main", layout.name) or reader.pruned(layout.name)[0] > base:
             raise CannotRewind
-        if not _holds(reader.kept, layout, base, last):
+        if not _holds(reader.kept, layout, base):
             reader.kept = None
             reader.connection.execute(f"PRAGMA temp.cache_size = -{_CACHE_KIB}; DROP TABLE IF EXISTS {UNDONE}")
             reader.connection.execute(f"CREATE TABLE {UNDONE} (id INTEGER PRIMARY KEY, {', '.join(layout.declarations)}) STRICT")
-            reader.kept = _Undone(layout.table, base, last, base)
+            reader.kept = _Undone(layout.table, base, base)
         self._undone: _Undone = reader.kept
 
     @staticmethod
-    def reader_for(readers: Readers, layout: Layout, base: int, last: int | None) -> Reader:
+    def reader_for(readers: Readers, layout: Layout, base: int) -> Reader:
         """Take a reader, preferably one that has already undone these changes."""
-        return readers.take(lambda kept: _holds(kept, layout, base, last))
+        return readers.take(lambda kept: _holds(kept, layout, base))
 
     @property
     def is_complete(self) -> bool:
@@ -145,5 +140,5 @@ def can_rewind(readers: Readers, layout: Layout, base: int, pace: Pace) -> bool:
     return False
 
 
-def _holds(kept: object, layout: Layout, base: int, last: int | None = None) -> bool:
-    return isinstance(kept, _Undone) and (kept.table, kept.base, kept.last) == (layout.table, base, last)
+def _holds(kept: object, layout: Layout, base: int) -> bool:
+    return isinstance(kept, _Undone) and (kept.table, kept.base) == (layout.table, base)

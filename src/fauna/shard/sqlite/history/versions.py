@@ -13,13 +13,11 @@ import threading
 from collections import Counter
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, suppress
-from operator import itemgetter
 from pathlib import Path
 from typing import Any, Final
 
 import apsw
 
-from fauna import native
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.sqlite.row_versions import CURRENT, Layout
 from fauna.chain.encoding import PRUNED, Header, Malformed
@@ -38,7 +36,6 @@ from fauna.shard.sqlite.history.reading import (
     Stopped,
     changes_of,
     holding,
-    malformed,
     translated,
     unpaced,
     until,
@@ -159,30 +156,16 @@ class Versions:
         return list(self.select(layout.table, f"SELECT * FROM {layout.table} WHERE {conditions}", params))
 
     def turns(self, layout: Layout, keys: Sequence[Mapping[str, Stored]], after_us: int) -> Iterator[Turn]:
-        """Yield the beginnings and ends of versions of the rows with these keys after a time, from the later changes alone."""
-        key_of = itemgetter(*[layout.columns.index(name) for name in keys[0]])
-        wanted = {itemgetter(*keys[0])(key) for key in keys}
+        """Yield the beginnings and ends of all rows' versions after a time, from the later changes alone."""
+        first, tables = self.height_at(max(after_us, layout.row_start)) + 1, (table_of(layout.table),)
         with self.chain.reading() as reader:
-            first, tables = self.height_at(after_us) + 1, (table_of(layout.table),)
-            for header, changes, _ in changes_of(reader.blocks, tables, first, reader.height(), with_before=True):
+            last = reader.height() if layout.row_end == CURRENT else reader.blocks.height_at(layout.row_end - 1)
+            for header, changes, _ in changes_of(reader.blocks, tables, first, last, with_before=True):
                 for *_, before, after in changes:
-                    if before is not None and key_of(before) in wanted:
+                    if before is not None:
                         yield header.time_us, before, -1
-                    if after is not None and key_of(after) in wanted:
+                    if after is not None:
                         yield header.time_us, after, 1
-
-    def tables_changed(self, height: int) -> dict[str, set[int]]:
-        """Return the kinds of changes that a block has for each table."""
-        kinds: dict[str, set[int]] = {}
-        with self.chain.reading() as reader:
-            block = reader.blocks.must_get_block(height)
-            for payload in reader.blocks.payloads(height, block.payload):
-                try:
-                    for kind, name in native.compiled().kinds_in(payload):
-                        kinds.setdefault(name, set()).add(kind)
-                except ValueError:
-                    raise malformed(block.decoded()) from None
-        return kinds
 
     def begun(self, name: str, time_us: int) -> Iterator[tuple[Layout, tuple[Any, ...]]]:
         """Yield the row versions that began with a DDL statement at this time, without their time spans."""

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 import apsw
 
-from fauna.catalog.sqlite.row_versions import AS_OF, CHANGED_AT, CHANGED_SINCE, ROW_END, ROW_START, SCHEMA
+from fauna.catalog.sqlite.row_versions import AS_OF, CHANGED_SINCE, ROW_END, ROW_START, SCHEMA
 from fauna.errors import error
 from fauna.shard.interrupt import Watch
 from fauna.shard.row_versions import not_kept
@@ -23,7 +23,7 @@ from fauna.shard.sqlite.history.reading import INDEXING, UNDOING, Reader, Reader
 from fauna.shard.sqlite.history.rewinding import UNDONE, CannotRewind, Rewound
 from fauna.shard.sqlite.history.versions import LATEST, Versions
 
-_MOMENTS: Final = (AS_OF, CHANGED_SINCE, CHANGED_AT)
+_MOMENTS: Final = (AS_OF, CHANGED_SINCE)
 _OWN: Final = (*_MOMENTS, ROW_START, ROW_END)  # first, because SQLite has one flag for all columns from the 64th on
 _LAST_FLAGGED: Final = 63
 _OPERATORS: Final = {
@@ -166,8 +166,7 @@ class _Cursor:
             return None
         height = versions.height_at(time_us)
         if plan.moment != AS_OF:
-            span = (versions.height_at(time_us - 1), height) if plan.moment == CHANGED_AT else (height, None)
-            source = self._rewound(layout, *span) if may_rewind else None
+            source = self._rewound(layout, height) if may_rewind else None
             if source is None:
                 raise error("UNKNOWN_ERROR", "the table's history was pruned while it was read")
             return source
@@ -183,11 +182,11 @@ class _Cursor:
         if time_us < (kept_us := self._versions.kept_from(self._layout.name)):
             raise not_kept(time_us, kept_us)
 
-    def _rewound(self, layout: Layout, height: int, last: int | None = None) -> _Source | None:
+    def _rewound(self, layout: Layout, height: int) -> _Source | None:
         pool = self._versions.chain
-        source = self._using(pool, Rewound.reader_for(pool, layout, height, last))
+        source = self._using(pool, Rewound.reader_for(pool, layout, height))
         try:
-            source.rewound = Rewound(source.reader, layout, height, last)
+            source.rewound = Rewound(source.reader, layout, height)
         except CannotRewind:
             pool.give(self._sources.pop().reader)
             return None
