@@ -60,7 +60,7 @@ def test_the_topology_shows_a_failover(api: Client, cluster: LocalCluster) -> No
     before = api.ok("GET", "/api/topology")
     old = before["shards"][0]["primary"]
     assert (before["kind"], old) == ("cluster", cluster.primary())
-    assert {(node["kind"], node["state"]) for node in before["nodes"]} == {("data", "up"), ("query", "up")}
+    assert {(node["kind"], node["state"]) for node in before["nodes"]} == {("data", "up"), ("query", "up"), ("coordinator", "up")}
     with api.events() as events:
         cluster.run("pause", old, "--machine")  # a killed server may be back before the topology shows it
         while (after := events.next("topology"))["shards"][0]["primary"] in (old, None):

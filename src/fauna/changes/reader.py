@@ -193,6 +193,7 @@ class ChangeReader:
 
         self._source = source
         self.requested = begin or position_of.NOW  # the position that errors quote
+        self.until_us: int | None = None  # later transactions are not read
         self._chains: list[_Chain] = []
         self._settled_us = 0
         self._definitions = TableDefinitions()
@@ -347,6 +348,8 @@ class ChangeReader:
         if earliest is None and self._has_new_commits():
             self._settle()
             earliest = self._earliest()
+        if earliest is not None and self.until_us is not None and earliest > self.until_us:
+            return False
         if earliest is None:
             self._at = max(self._at, Position(self._settled_us + 1))
             return False
@@ -390,6 +393,8 @@ class ChangeReader:
         return min(times, default=None)
 
     def _has_new_commits(self) -> bool:
+        if self.until_us is not None and self._settled_us >= self.until_us:
+            return False
         return self._must_ask or any(shard.time_us > self._settled_us for shard in self._source.shards())
 
     def _settle(self) -> None:

@@ -34,7 +34,7 @@ import shutil
 import sys
 import textwrap
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import asdict
 from pathlib import Path
 from typing import Final
@@ -43,6 +43,7 @@ from fauna.cli import cluster_import, cluster_shards
 from fauna.cli.backup_options import TO_TIME_HELP, add_secret, time_us_of
 from fauna.cli.cluster_target import cluster_target_of
 from fauna.cluster.local.local_cluster import AUTHORITY, FILE_NAME, SERVICES, LocalCluster
+from fauna.cluster.local.programs import Program
 from fauna.cluster.role_changes import RoleChange
 from fauna.cluster.status import NodeStatus, shards_in
 from fauna.cluster.topology import shard_count
@@ -198,8 +199,15 @@ def _up(args: argparse.Namespace) -> int:
     if password and not given:
         print(f"root's password is {password}  (shown once; change it with SET PASSWORD)", flush=True)
     start(cluster.with_chain(args.chain), password, _steps())
+    print(_console(cluster.programs))
     print(f"ready for connections on 127.0.0.1:{cluster.port}, data in {cluster.directory}", flush=True)
     return 0
+
+
+def _console(nodes: Iterable[Program | NodeStatus]) -> str:
+    """Return the line that names the web console of a local cluster."""
+    addresses = [f"https://{node.host}:{node.http_port}/" for node in nodes if node.kind == "query" and node.http_port]
+    return f"web console: {' or '.join(addresses) or 'on the HTTPS port of each query node'}"
 
 
 def _steps() -> Callable[[str], None]:
@@ -231,6 +239,7 @@ def _up_from_backup(args: argparse.Namespace) -> int:
         progress.end()
     tell("restored the backup to the first data node" + " of each shard" * (shards > 1))
     start(start_and_add_nodes(cluster, args.nodes), "", tell)
+    print(_console(cluster.programs))
     print(
         f"ready for connections on 127.0.0.1:{cluster.port}, data in {cluster.directory}; log in with an account from the backup",
         flush=True,
@@ -258,7 +267,7 @@ def _status(args: argparse.Namespace) -> int:
             columns = (*columns[:2], "shard", *columns[2:])
         lines = _picture([asdict(node) for node in nodes], columns)
         lines += [f"Shard {shard} is unavailable: none of its data nodes has joined; see their logs." for shard in missing]
-        lines += ["", *_history(cluster.role_changes(nodes))]
+        lines += ["", _console(nodes), "", *_history(cluster.role_changes(nodes))]
         if not sys.stdout.isatty():
             print("\n".join(lines))
             return 0

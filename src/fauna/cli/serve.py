@@ -147,7 +147,7 @@ def _query_node(args: argparse.Namespace, settings: Settings) -> int:
         print(f"faunadb serve: {line}", file=sys.stderr)
     from fauna.cluster.certificates import node_in
     from fauna.cluster.tls import client_context
-    from fauna.coordinator.addresses import reach_coordinator
+    from fauna.coordinator.addresses import coordinator_address, reach_coordinator
     from fauna.execute.engine import configure_library
     from fauna.server.query_node import serve
 
@@ -155,8 +155,9 @@ def _query_node(args: argparse.Namespace, settings: Settings) -> int:
     name, tls = node_in(args.certificates), client_context(args.certificates)
     if args.data is not None:
         must_be_writable(settings.data)
+    members = coordinator_address(args.cluster).members
     with contextlib.closing(reach_coordinator(args.cluster)) as coordinator:
         if args.data is not None:
-            return serve(settings, coordinator, name, tls)
+            return serve(settings, coordinator, name, tls, members)
         with tempfile.TemporaryDirectory(prefix="faunadb-query-") as directory:
-            return serve(replace(settings, data=Path(directory)), coordinator, name, tls)
+            return serve(replace(settings, data=Path(directory)), coordinator, name, tls, members)

@@ -95,7 +95,7 @@ def statuses(address: CoordinatorAddress, certificates: Path) -> list[NodeStatus
     with contextlib.closing(address.open()) as coordinator, ThreadPoolExecutor(_THREADS) as threads:
         peers = Peers("status", client_context(certificates))
         try:
-            members = threads.map(_member, *zip(*address.members, strict=True))
+            members = threads.map(member_status, *zip(*address.members, strict=True))
             return [*node_statuses(coordinator, peers), *members]
         finally:
             peers.close()
@@ -127,7 +127,8 @@ def _query_nodes(coordinator: Coordinator) -> Iterator[NodeStatus]:
             yield _plain(lease.name.removeprefix(prefix), "query", json.loads(stored.value)["address"], "up")
 
 
-def _member(host: str, port: int) -> NodeStatus:
+def member_status(host: str, port: int) -> NodeStatus:
+    """Return the status of one of the coordinator's servers."""
     try:
         connect((host, port), _CONNECT_S_MAX).close()
     except OSError:

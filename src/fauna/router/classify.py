@@ -85,7 +85,7 @@ _PROCEDURES: Final = frozenset({
     "shred", "create_token", "revoke_token", "tokens", "shards_add", "shards_move", "shards_split", "shards_remove",
     "shards_status", "shards_stop", "verify", "changes", "history", "commits", "prune", "compact", "checkpoint", "checkpoint_key",
     "chain_heads", "blocks", "origin", "proof", "block_proof", "change_proof", "consistency", "session_state",
-    "backup", "backup_status", "backup_stop", "backup_runs", "backup_periods", "archive_status",
+    "backup", "backup_status", "backup_stop", "backup_runs", "backup_periods", "archive_status", "lock_waits",
 })  # fmt: skip
 _OF_ROWS: Final = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete, ast.LoadData)
 _OF_TRANSACTIONS: Final = (ast.StartTransaction, ast.Commit, ast.Rollback, ast.Savepoint, ast.ReleaseSavepoint)

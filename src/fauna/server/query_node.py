@@ -9,6 +9,7 @@ import asyncio
 import contextlib
 import signal
 import ssl
+from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
@@ -111,8 +112,10 @@ class _Backend(InstanceBackend):
         return super().change_source(user, host) if self._pool.keeps_chain else None
 
 
-def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None) -> int:
-    """Serve until SIGTERM or SIGINT; return 0 after a clean shutdown."""
+def serve(
+    settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None, members: Sequence[tuple[str, int]] = ()
+) -> int:
+    """Serve until SIGTERM or SIGINT; return 0 after a clean shutdown. `members` are the coordinator's servers."""
     # A planned statement keeps its thread while it waits for a row lock, and the lock's holder needs one too.
     settings = replace(settings, worker_threads=max(settings.worker_threads, settings.max_connections))
     prepare_process(settings)
@@ -127,15 +130,16 @@ def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLC
         instance.variables.values["query_node"] = True
         instance.backups.subject = ServedCluster(coordinator, tls, instance.storage.directory.path)
         try:
-            uvloop.run(_serve(instance, settings, ports, coordinator, name, tls))
+            uvloop.run(_serve(instance, settings, ports, coordinator, name, tls, members))
         finally:
             instance.close()
     return 0
 
 
 async def _serve(
-    instance: Instance, settings: Settings, ports: Ports, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None
-) -> None:
+    instance: Instance, settings: Settings, ports: Ports, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None,
+    members: Sequence[tuple[str, int]],
+) -> None:  # fmt: skip
     scripts, mark = scripts_in(settings.init_sql), ClusterMark(coordinator, name)
     shards = ShardGroups(coordinator, name, tls, instance)
     await shards.connect(1)  # first, so that a node that is cut off from the primary can finish starting
@@ -188,7 +192,7 @@ async def _serve(
     await server.start(ports.mysql, ports.local)
     instance.read_certificate = server.keys.tls.renew
     https, monitor = ports.https, QueryNodeMonitor(instance, shards)
-    membership = Membership(coordinator, name, tls, partial(open_session, as_text=True))
+    membership = Membership(coordinator, members, name, tls, partial(open_session, as_text=True))
     web = await start_web(instance, backend, server, https, open_session, monitor, membership) if https is not None else None
     stopping = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import ssl
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from fauna import background
+from fauna.access.server_keys import CERTIFICATE_FILE
 from fauna.metrics.endpoints import Monitor
 from fauna.scheduler.ports import Port
 from fauna.session.client_info import ClientInfo
@@ -28,6 +29,7 @@ class Membership(NamedTuple):
     """A query node's access to its cluster. In a session from `open_text_session`, values stay as data nodes print them."""
 
     coordinator: Coordinator
+    members: Sequence[tuple[str, int]]  # the coordinator's servers
     name: str
     tls: ssl.SSLContext | None
     open_text_session: Callable[[ClientInfo], Session]
@@ -49,7 +51,7 @@ async def start_web(
             from fauna.web.api.cluster_nodes import ClusterNodes
 
             opener = cluster.open_text_session
-            topology = ClusterNodes(cluster.coordinator, cluster.name, cluster.tls, pauses).topology
+            topology = ClusterNodes(cluster.coordinator, cluster.members, cluster.name, cluster.tls, pauses).topology
         mysql = (settings.host, server.port)
         deployment = LocalDeployment(instance, logins, opener, server.new_connection_id, series, mysql, topology, monitor)
         return Api(deployment, settings, port.number)
@@ -61,6 +63,8 @@ async def start_web(
     except BaseException:
         await server.shutdown(grace_s=0)
         raise
+    certificate = settings.tls_cert or str(settings.data.absolute() / CERTIFICATE_FILE)
+    instance.variables.values.update(https_port=port.number, ssl_cert=certificate)
     web.tasks.append(background.start_task(series.follow(instance, stores_data=cluster is None), "metrics"))
     if cluster is not None:
         web.tasks.append(background.start_task(pauses.follow(), "write pauses"))

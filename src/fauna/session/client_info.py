@@ -34,6 +34,7 @@ class ClientInfo:
     read_scope            it has authenticated with an API token of the scope `read`
     applies_binlog        it is a ledger's own session, the only one that may change its definitions
     knows_autocommit      the protocol tells it the global `autocommit`; any other session starts with that on
+    is_login_audited      it is one of many sessions of a browser's login, which the audit trail has recorded once
     """
 
     connection_id: int
@@ -56,3 +57,4 @@ class ClientInfo:
     read_scope: bool = False
     applies_binlog: bool = False
     knows_autocommit: bool = False
+    is_login_audited: bool = False

@@ -10,17 +10,22 @@ from fauna.plan.context import NamedLocks
 class SessionLocks:
     """Implementation of `NamedLocks` that counts, by lower-case name, how often the session holds each lock of a registry."""
 
-    __slots__ = ("_connection_id", "_registry", "counts")
+    __slots__ = ("_connection_id", "_registry", "counts", "wanted")
 
     def __init__(self, registry: NamedLocks, connection_id: int) -> None:
         self._registry = registry
         self._connection_id = connection_id
         self.counts: dict[str, int] = {}
+        self.wanted: str | None = None  # the lock that the session is acquiring
 
     def acquire(
         self, name: str, connection_id: int, timeout_s: float, stopped: Callable[[], object] | None = None
     ) -> bool | None:
-        acquired = self._registry.acquire(name, connection_id, timeout_s, stopped)
+        self.wanted = name.lower()
+        try:
+            acquired = self._registry.acquire(name, connection_id, timeout_s, stopped)
+        finally:
+            self.wanted = None
         if acquired:
             self.counts[name.lower()] = self.counts.get(name.lower(), 0) + 1
         return acquired

@@ -699,7 +699,7 @@ class Session(State):
         if self.remote is not None:
             self.remote.close()
         self.instance.sessions.closed(self)
-        if self.client.account is not None:
+        if self.client.account is not None and not self.client.is_login_audited:
             self.instance.audit.disconnected(self.client.user, self.client.host, self.client.connection_id)
         user_locks.LOCKS.release_all(self.client.connection_id)
 

@@ -362,6 +362,8 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("optimizer_use_condition_selectivity", 4, check=_integer(1, 5)),
     Variable("performance_schema", False, "global", read_only=True),
     Variable("port", 3306, "global", read_only=True),
+    Variable("https_port", 0, "global", read_only=True),
+    Variable("ssl_cert", "", "global", read_only=True),
     Variable("profiling", False, check=_reset(False, _boolean)),
     Variable("protocol_version", 10, "global", read_only=True),
     Variable("pseudo_thread_id", 0, "session", _integer(0, UINT64_MAX)),

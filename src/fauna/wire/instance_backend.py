@@ -77,7 +77,8 @@ class InstanceBackend:
         except SqlError as problem:
             self.refused(client.user, client.host, problem)
             raise
-        self._instance.audit.connected(client.user, client.host, client.connection_id)
+        if not client.is_login_audited:
+            self._instance.audit.connected(client.user, client.host, client.connection_id)
         return session
 
     def must_admit(self, client: ClientInfo) -> None:

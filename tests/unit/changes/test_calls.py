@@ -115,7 +115,7 @@ def test_a_call_without_events_says_how_far_it_has_looked(db: Database) -> None:
 @pytest.mark.parametrize(
     ("call", "errno", "message"),
     [
-        ("fauna.changes('start')", 1318, "expected 3 or 4, got 1"),
+        ("fauna.changes('start')", 1318, "expected 3 to 5, got 1"),
         ("fauna.changes('start', 0, 0)", 1105, "limit must be a number from 1 to 10000, not 0"),
         ("fauna.changes('start', 10001, 0)", 1105, "limit must be a number from 1 to 10000"),
         ("fauna.changes('start', 10001.00, 0)", 1105, "not 10001$"),

@@ -222,5 +222,6 @@ def options(*, acknowledges: bool) -> list[str]:
         # MariaDB logs an incident when a statement that has written a non-transactional temporary table exceeds
         # max_binlog_cache_size. Nothing replicated has changed then, but all replicas would stop and be cloned at once.
         "--slave-skip-errors=1590",
+        "--plugin-load-add=metadata_lock_info",  # for fauna.lock_waits; the server also starts without it
         "--skip-name-resolve", "--event-scheduler=OFF", "--log-bin-trust-function-creators=ON",
     ]  # fmt: skip

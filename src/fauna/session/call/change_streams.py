@@ -1,11 +1,12 @@
 """CALL fauna.changes and CALL fauna.history: change streams and row versions for SQL clients.
 
-    fauna.changes('position', limit, wait_ms [, 'db.table, db.table'])     position, event
+    fauna.changes('position', limit, wait_ms [, 'db.table, db.table' [, until]])     position, event
     fauna.history('db.table', key, …)     op, row_start, row_end, transaction, user, and the columns of the table
 
 `fauna.changes` returns at most `limit` events after the position.  If there are none, it waits up to `wait_ms` and then
 returns one row with a NULL event and the position that it has reached.  The wait occupies no thread, and KILL ends it.  The
-session keeps the stream open, so that a call with the returned position continues there.
+session keeps the stream open, so that a call with the returned position continues there.  Commits after the time `until` (UTC)
+are not read.
 """
 
 from __future__ import annotations
@@ -95,16 +96,19 @@ class OpenStream:
 def changes(session: State, args: Args) -> Result:
     """Run CALL fauna.changes."""
     from fauna.access.change_stream_privileges import required_for_stream
+    from fauna.changes import position
     from fauna.session.evaluation import plain_value
     from fauna.session.privileges.row_visibility import RowVisibility
 
-    if not 3 <= len(args) <= 4:
-        raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.changes", "3 or 4", len(args))
+    if not 3 <= len(args) <= 5:
+        raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.changes", "3 to 5", len(args))
     begin = plain_value(*args[0])
     begin = None if begin is None else text_argument(begin)
     limit = _number("limit", plain_value(*args[1]), 1, LIMIT_MAX)
     wait_ms = _number("wait_ms", plain_value(*args[2]), 0, WAIT_MS_MAX)
-    tables = _tables(plain_value(*args[3]) if len(args) == 4 else None)
+    tables = _tables(plain_value(*args[3]) if len(args) > 3 else None)
+    until = plain_value(*args[4]) if len(args) > 4 else None
+    until_us = None if until is None else position.parse_time(text_argument(until))
     must_hold(session, required_for_stream(tables))
     session.transactions.must_open_tables()  # otherwise only the check of a row would fail, and reveal a hidden one
     stream = session.calls.stream
@@ -117,6 +121,7 @@ def changes(session: State, args: Args) -> Result:
         session.calls.stream = stream = OpenStream(reader, begin, tables)
     elif not wait_ms:
         stream.reader.include_acknowledged()
+    stream.reader.until_us = until_us
     try:
         rows = stream.read(session, limit, wait_ms)
     except MustWait:

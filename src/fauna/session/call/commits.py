@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.access.history_privileges import required_for_history
 from fauna.access.privileges import RequiredPrivilege
+from fauna.catalog.lineage import lineage
 from fauna.catalog.schema import Table
 from fauna.catalog.sqlite.store import ACCOUNT, ROLE
 from fauna.chain.encoding import Malformed
@@ -76,7 +77,7 @@ def commits(
     if isinstance(current, Table) and (kept_us := chain.past.kept_from(current.id)):
         rows.append(_marker("erased", kept_us))
     try:
-        rows += _rows(session, chain.changes, limit, (database, table, user), since_us, until_us)
+        rows += _rows(session, chain.changes, limit, (database, table, user), since_us, until_us, current)
     except Malformed as damaged:
         raise error("UNKNOWN_ERROR", f"the chain cannot be read: {damaged}; run faunadb verify for details") from None
     examined_us = position.parse_time(str(rows[-1][1])) + 1 if rows[-1][0] == "more" else since_us
@@ -93,8 +94,10 @@ def _marker(kind: str, time_us: int) -> Row:
 
 
 def _rows(
-    session: State, source: ChangeSource, limit: int, wanted: tuple[str | None, ...], since_us: int, until_us: int
-) -> Iterator[Row]:
+    session: State, source: ChangeSource, limit: int, wanted: tuple[str | None, ...], since_us: int, until_us: int,
+    current: object,
+) -> Iterator[Row]:  # fmt: skip
+    """Yield the rows. The commits of `current`, the relation that has the wanted name, include those under earlier names."""
     from fauna.changes.commits import newest_first
     from fauna.changes.statement_kinds import joined
 
@@ -108,7 +111,7 @@ def _rows(
         return schema != SCHEMA and database in (None, schema) and name in (None, object_name)
 
     def is_shown(table: Table) -> bool:
-        if not is_wanted(table.schema, table.name):
+        if not (is_wanted(table.schema, table.name) or isinstance(current, Table) and lineage(table) == lineage(current)):
             return False
         if table.id not in readable:
             readable[table.id] = _may_read_all(session, table)

@@ -39,6 +39,7 @@
     fauna.create_token('name', 'read' | 'write', seconds)   create an API token of the current account (see tokens)
     fauna.tokens()                        list API tokens
     fauna.revoke_token('id')              revoke one
+    fauna.lock_waits()                    report which session waits for which
     fauna.session_state()                 report the session's database, last commit and warnings (see session_state)
 
 The first four start resharding and immediately return the result of shards_status().  backup() also returns immediately; its
@@ -68,7 +69,7 @@ from fauna.resharding import goal
 from fauna.resharding.goal import Goal
 from fauna.resharding.mover import Progress, Resharding
 from fauna.result import Result
-from fauna.session.call import backup, blocks, change_streams, commits, origin, proofs, secrets, session_state, tokens
+from fauna.session.call import backup, blocks, change_streams, commits, lock_waits, origin, proofs, secrets, session_state, tokens
 from fauna.session.evaluation import plain_value
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_see_all
@@ -272,6 +273,7 @@ _PROCEDURES: Final = {
     "checkpoint_key": _Procedure(ANYBODY, (), proofs.show_key),
     "compact": _Procedure("DELETE HISTORY", (), _compact),
     "consistency": _Procedure("SELECT", (str,), proofs.prove_consistency),
+    "lock_waits": _Procedure("PROCESS", (), lock_waits.lock_waits),
     "origin": _Procedure("SELECT", (str,), origin.origin, optional=1),
     "prune": _Procedure("DELETE HISTORY", (), _prune),
     "proof": _Procedure("SELECT", (int, int, int, str), proofs.prove, optional=3),

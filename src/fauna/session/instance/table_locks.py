@@ -66,6 +66,7 @@ class TableLocks:
         self._mutex = threading.Lock()
         self._locks: dict[int, Lock] = {}
         self._waits: dict[int, TimedWait] = {}
+        self._blockers: dict[int, list[int]] = {}  # of each session's latest wait
         self._queued_ddl: dict[int, Accesses] = {}
         self._turns: dict[int, Lock] = {}
         self._reservations: dict[int, Lock] = {}
@@ -79,6 +80,13 @@ class TableLocks:
         """Return the sessions that wait for a lock or for a turn to end."""
         with self._mutex:
             return {session for session, wait in self._waits.items() if wait.is_waiting}
+
+    def blockers(self) -> list[tuple[int, int]]:
+        """Return each waiting session with each session that it waits for."""
+        with self._mutex:
+            return [
+                (session, each) for session, wait in self._waits.items() if wait.is_waiting for each in self._blockers[session]
+            ]
 
     def request(
         self, session: int, wanted: Accesses, timeout_s: float, *, in_transaction: bool = False, locking: bool = False,
@@ -96,17 +104,19 @@ class TableLocks:
             previous = self._waits.pop(session, None)
             if previous is not None:
                 previous.check()
-            others = [lock for owner, lock in [*self._locks.items(), *self._reservations.items()] if owner != session]
-            others = [lock for lock in others if not (lock.pending and in_transaction)]
+            others = [*self._locks.items(), *self._reservations.items()]
+            others = [(owner, lock) for owner, lock in others if not (lock.pending and in_transaction)]
             if not overtakes:
-                others += [turn for owner, turn in self._turns.items() if owner != session]
-            if not any(lock.excludes(wanted) for lock in others):
+                others += self._turns.items()
+            blockers = [owner for owner, lock in others if owner != session and lock.excludes(wanted)]
+            if not blockers:
                 if locking or reserving:
                     (self._locks if locking else self._reservations)[session] = Lock(wanted)
                     self._summarize()
                 return None
             if is_ddl:
                 self._queued_ddl[session] = wanted
+            self._blockers[session] = blockers
             wait = self._waits[session] = TimedWait(previous.deadline_s if previous else time.monotonic() + timeout_s)
         self._deadlines.add(wait)
         return wait
@@ -179,7 +189,9 @@ class TableLocks:
         """Drop the lock, the turn and the wait of a session that ends."""
         self.end_turn(session)
         self.release(session)
-        self._waits.pop(session, None)
+        with self._mutex:
+            self._waits.pop(session, None)
+            self._blockers.pop(session, None)
 
     def close(self) -> None:
         self._deadlines.close()

@@ -16,7 +16,7 @@ RESTRICTION: Final = "SET SESSION TRANSACTION READ ONLY"
 _READS: Final = (ast.QueryStatement, ast.Show, ast.Describe, ast.Explain, ast.Use, ast.Commit, ast.Rollback)
 _PROCEDURES: Final = frozenset(
     {"archive_status", "backup_status", "block_proof", "change_proof", "changes", "checkpoint_key", "consistency", "history"}
-    | {"backup_periods", "backup_runs", "commits", "proof", "shards_status", "tokens", "verify"}
+    | {"backup_periods", "backup_runs", "commits", "lock_waits", "proof", "shards_status", "tokens", "verify"}
 )
 _ACCESS_MODES: Final = ("transaction_read_only", "tx_read_only")
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import ssl
 import time
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 from typing import Final
 
@@ -13,7 +15,7 @@ from msgspec.structs import replace
 from fauna.cluster.admin import groups_of
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.role_changes import read_role_changes
-from fauna.cluster.status import node_statuses
+from fauna.cluster.status import member_status, node_statuses
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
 from fauna.web.api.documents import ClusterEvent, Health, Node, Shard, Topology
@@ -27,7 +29,15 @@ _GONE_MAX: Final = 32
 class ClusterNodes:
     """The source of the topology. A query node that has left stays listed as down, up to `_GONE_MAX` of them."""
 
-    def __init__(self, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None, pauses: WritePauses) -> None:
+    def __init__(
+        self,
+        coordinator: Coordinator,
+        members: Sequence[tuple[str, int]],
+        name: str,
+        tls: ssl.SSLContext | None,
+        pauses: WritePauses,
+    ) -> None:
+        self._members = members
         self._coordinator = coordinator
         self._name = name
         self._tls = tls or ssl.create_default_context()
@@ -59,7 +69,10 @@ class ClusterNodes:
     def _ask(self) -> Topology:
         peers = Peers(self._name, self._tls)
         try:
-            groups, statuses = groups_of(self._coordinator), node_statuses(self._coordinator, peers)
+            with ThreadPoolExecutor() as threads:
+                members = [threads.submit(member_status, *each) for each in self._members]
+                groups, statuses = groups_of(self._coordinator), node_statuses(self._coordinator, peers)
+                statuses += [each.result() for each in members]
             changes = read_role_changes(self._coordinator)
         except FaunaError:
             return self._last_known()

@@ -8,6 +8,7 @@ from decimal import Decimal
 from typing import Final, Literal, NamedTuple, Protocol
 
 from fauna.access.acl import Name
+from fauna.catalog.literals import quote_text
 from fauna.errors import SqlError
 from fauna.session.state import STATUS_NO_BACKSLASH_ESCAPES
 from fauna.web.api.documents import Column, Condition, Health, MysqlAddress, Scope, Topology
@@ -27,6 +28,7 @@ class Identity:
     account     None for the user who started `faunadb console`
     credential  the proof of the login, which `Deployment.check` compares with the account
     token       the id of the API token that was presented, if any
+    is_audited  the audit trail has this login, so its sessions add no records of their own
     """
 
     user: str
@@ -35,6 +37,12 @@ class Identity:
     scope: Scope = "write"
     credential: str = field(default="", repr=False)
     token: str = ""
+    is_audited: bool = False
+
+
+def password_change(new: str) -> tuple[str, str]:
+    """Return the statements that set the session's password. An expired password allows both."""
+    return "SET sql_mode = ''", f"SET PASSWORD = PASSWORD({quote_text(new)})"
 
 
 class TextResult(Protocol):
@@ -119,6 +127,14 @@ class Deployment(Protocol):
     async def with_token(self, token: str, request: Request) -> Identity: ...
     def owner(self) -> Identity:
         """Return the identity of the user who started `faunadb console`."""
+        ...
+
+    def logged_in(self, identity: Identity) -> Identity:
+        """Record the login of a browser, and return the identity for its requests."""
+        ...
+
+    async def change_password(self, user: str, password: str, new: str, request: Request) -> None:
+        """Replace a password, which may have expired; raise as `with_password` does."""
         ...
 
     def check(self, identity: Identity) -> None:

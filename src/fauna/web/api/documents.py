@@ -56,11 +56,15 @@ class Empty(Struct):
 
 
 class Credentials(Given):
-    """Either a user and a password, or the one-time token of a link that `faunadb console` printed."""
+    """Either a user and a password, or the one-time token of a link that `faunadb console` printed.
+
+    With `new_password`, the password is replaced first, even if it has expired.
+    """
 
     user: Name | None = None
     password: Annotated[str, Meta(max_length=1024)] | None = None
     token: Name | None = None
+    new_password: Annotated[str, Meta(min_length=1, max_length=1024)] | None = None
 
 
 class MysqlAddress(Struct):

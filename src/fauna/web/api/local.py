@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
+from dataclasses import replace
 from functools import partial
 from typing import Any, Final, Literal, Protocol
 
@@ -28,7 +29,7 @@ from fauna.session.privileges.account_rules import is_expired
 from fauna.shard.chained import ChainedShard
 from fauna.sqltypes import BYTES, OWN_FORMS, Kind, ResultColumn
 from fauna.web import query
-from fauna.web.api.deployment import LOOKBACK_MAX, Cells, Identity, Outcome, SessionState, Value
+from fauna.web.api.deployment import LOOKBACK_MAX, Cells, Identity, Outcome, SessionState, Value, password_change
 from fauna.web.api.documents import Column, Condition, Health, MysqlAddress, Topology
 from fauna.web.api.pages import NUMERIC_TYPES
 from fauna.web.login import Logins
@@ -124,6 +125,21 @@ class LocalDeployment:
     def owner(self) -> Identity:
         return Identity(ROOT, LOCALHOST, None)
 
+    def logged_in(self, identity: Identity) -> Identity:
+        self._logins.admission.came(identity.user, identity.host)
+        return replace(identity, is_audited=True)
+
+    async def change_password(self, user: str, password: str, new: str, request: Request) -> None:
+        connection = await self.connect(await self.with_password(user, password, request), request, lambda: None)
+
+        def change() -> None:
+            with closing(connection):
+                for sql in password_change(new):
+                    connection.execute(sql)
+                    connection.finished(0)
+
+        await asyncio.to_thread(change)
+
     def check(self, identity: Identity) -> None:
         if identity.account is None:
             return
@@ -163,6 +179,7 @@ class LocalDeployment:
             connection_id, identity.user, identity.host, None, local_infile=True, attributes={"_client_name": "api"},
             disconnect=killed, tls_version="TLS" if request.tls_cipher else "", tls_cipher=request.tls_cipher,
             tls_certificate=request.tls_certificate, account=identity.account, timed=True, read_scope=identity.scope == "read",
+            is_login_audited=identity.is_audited,
         )  # fmt: skip
 
     async def heights(self) -> Mapping[int, int]:

@@ -15,7 +15,7 @@ from fauna.settings import VERSION
 from fauna.web.api import documents as d
 from fauna.web.api import events, openapi, sample_shop, topology, uploads
 from fauna.web.api.calls import Call, Operation, status_of
-from fauna.web.api.deployment import Cells, Identity
+from fauna.web.api.deployment import Cells
 from fauna.web.api.logins import Login
 from fauna.web.api.pages import Runner
 from fauna.web.api.sessions import SqlSession, gone
@@ -30,7 +30,7 @@ def unauthorized(problem: SqlError) -> HttpError:
     return HttpError(401, problem, ("WWW-Authenticate", 'Bearer realm="FaunaDB"'))
 
 
-async def authenticated(attempt: Awaitable[Identity]) -> Identity:
+async def authenticated[Found](attempt: Awaitable[Found]) -> Found:
     """Await a login attempt; raise HttpError 401 if it is refused, or 503 if it could not be decided."""
     try:
         return await attempt
@@ -61,16 +61,19 @@ def _me(call: Call, login: Login | None) -> d.Me:
 async def log_in(call: Call) -> d.Me:
     """Log in and receive a cookie."""
     services, given = call.services, call.given
-    if given.token is not None and given.user is None and given.password is None:
+    if given.token is not None and given.user is None and given.password is None and given.new_password is None:
         if services.link is None or not services.link.redeem(given.token):
             message = "This link has been used or replaced; press Enter where `faunadb console` runs to get a new one"
             raise unauthorized(SqlError(1045, "28000", message))
         identity = services.deployment.owner()
     elif given.token is None and given.user is not None and given.password is not None:
-        identity = await authenticated(services.deployment.with_password(given.user, given.password, call.request))
+        if given.new_password is not None:
+            await authenticated(services.deployment.change_password(given.user, given.password, given.new_password, call.request))
+        password = given.new_password or given.password
+        identity = await authenticated(services.deployment.with_password(given.user, password, call.request))
     else:
         raise bad_request("give either user and password, or token")
-    login, call.cookie = services.cookies.begin(identity)
+    login, call.cookie = services.cookies.begin(services.deployment.logged_in(identity))
     return _me(call, login)
 
 

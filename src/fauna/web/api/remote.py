@@ -24,7 +24,7 @@ from fauna.link.server_link import ServerLink
 from fauna.link.stored_values import bind
 from fauna.metrics.endpoints import UNAVAILABLE
 from fauna.sqltypes import Kind
-from fauna.web.api.deployment import LOOKBACK_MAX, Cells, Identity, Outcome, SessionState, Value
+from fauna.web.api.deployment import LOOKBACK_MAX, Cells, Identity, Outcome, SessionState, Value, password_change
 from fauna.web.api.documents import Column, Condition, Health, MysqlAddress, Topology
 from fauna.web.api.logins import LOGINS_MAX
 from fauna.web.api.pages import NUMERIC_TYPES
@@ -146,6 +146,13 @@ class RemoteDeployment:
     def owner(self) -> Identity:
         return self._accepted(Identity(self._address.user, "localhost", None))
 
+    def logged_in(self, identity: Identity) -> Identity:
+        """Do nothing: the server records each connection."""
+        return identity
+
+    async def change_password(self, user: str, password: str, new: str, request: Request) -> None:
+        await self._ask(Identity(user, request.peer_host, Name(user, "%"), credential=password), *password_change(new))
+
     def check(self, identity: Identity) -> None:
         """Raise the error of the latest attempt to log in, and begin another attempt if that one is old."""
         until_s, refusal = self._logins.get(identity) or (0.0, None)
@@ -190,10 +197,12 @@ class RemoteDeployment:
         if refusal is not None:
             raise refusal.with_traceback(None)
 
-    async def _ask(self, identity: Identity, sql: str) -> list[tuple[Any, ...]]:
+    async def _ask(self, identity: Identity, *statements: str) -> list[tuple[Any, ...]]:
+        """Run statements on a connection of their own, and return the rows of the last."""
+
         def ask() -> list[tuple[Any, ...]]:
             with _sql_errors(), contextlib.closing(ServerLink(self._address_of(identity))) as link:
-                return list(link.run(sql).rows)
+                return [list(link.run(sql).rows) for sql in statements][-1]
 
         return await asyncio.to_thread(ask)
 

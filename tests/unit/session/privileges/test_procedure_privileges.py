@@ -37,6 +37,7 @@ CALLS = {
     "commits(1, 'd', 't')": ON_TABLE.format("SELECT"),
     "consistency('')": ON_SERVER.format("SELECT"),
     "history('d.t', 1)": ON_TABLE.format("SELECT"),
+    "lock_waits()": ON_SERVER.format("PROCESS"),
     "origin()": ON_SERVER.format("SELECT"),
     "proof(1)": ON_SERVER.format("SELECT"),
     "compact()": ON_SERVER.format("DELETE HISTORY"),
