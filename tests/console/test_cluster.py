@@ -6,7 +6,9 @@ import os
 import re
 import signal
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -54,6 +56,33 @@ def test_rows_are_edited_and_missing_features_give_their_reason(tab: Tab, cluste
         tab.open(screen).settle()
         tab.photograph(f"cluster-{screen}")
         expect(tab.page.locator(".notice.wrong")).to_have_count(0, timeout=1)
+
+
+def test_the_commands_name_the_console_and_it_shows_the_coordinators(tab: Tab, cluster: LocalCluster) -> None:
+    assert tab.base in cluster.run("status")
+    expect(tab.open("cluster").page.locator(".node.coordinator:not(.down)")).to_have_count(3)
+
+
+@pytest.mark.parametrize(
+    ("held", "wanted"),
+    [
+        ("BEGIN; SELECT * FROM t", "ALTER TABLE t COMMENT 'new'"), ("LOCK TABLES t WRITE", "SELECT * FROM t"),
+        ("DO GET_LOCK('job', 0)", "SELECT GET_LOCK('job', 300)"), ("BEGIN; DELETE FROM t", "DELETE FROM t WHERE id = 1"),
+    ],
+)  # fmt: skip
+def test_the_holder_of_a_lock_is_shown(tab: Tab, cluster: LocalCluster, held: str, wanted: str) -> None:
+    def run(connection: Any, script: str) -> None:
+        for each in script.split("; "):
+            connection.cursor().execute(each)
+
+    with ThreadPoolExecutor() as threads, cluster.connect() as waiter:
+        run(waiter, "CREATE OR REPLACE DATABASE locks; USE locks; CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (1)")
+        with cluster.connect() as holder:
+            run(holder, f"USE locks; {held}")
+            waiting = threads.submit(run, waiter, wanted)
+            row = tab.open("activity").page.get_by_role("row").filter(has_text="blocks 1 session")
+            expect(row.get_by_role("button", name=f"Kill session {holder.thread_id()}")).to_be_visible()
+        waiting.result()
 
 
 def test_a_backup_is_taken_and_its_restore_command_is_the_clusters(tab: Tab, tmp_path: Path) -> None:

@@ -88,7 +88,7 @@ def test_the_slider_the_history_and_undo(tab: Tab, db: str, sql: Sql) -> None:
     sql("UPDATE t SET total = 5 WHERE id = 2")
     tab.click("Apply undo")
     tab.sees("The data has changed since the preview")
-    tab.sees("so it cannot be undone")
+    tab.sees("1 row conflicts")
     assert sql("SELECT SUM(total) FROM t") == ((5,),)
 
     tab.open("data", db=db, table="t")

@@ -1,5 +1,4 @@
 // The frame around the screens: the login, the rail and the top bar.
-import { signal } from "@preact/signals";
 import {
   Activity,
   Archive,
@@ -15,20 +14,19 @@ import {
 import type { ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useState } from "preact/hooks";
 import { proving, undoing } from "./history/undo";
-import { type Me, me, request } from "./lib/api";
+import { me } from "./lib/api";
 import { loadDatabases } from "./lib/catalog";
-import { useAction, useLoad } from "./lib/hooks";
+import { useLoad } from "./lib/hooks";
 import { t } from "./lib/i18n";
 import { offline, schemaRevision, setLive } from "./lib/live";
 import { href, route } from "./lib/route";
 import { readServerSettings } from "./lib/session";
 import { Home } from "./screens/Home";
+import { isExpired, Login } from "./screens/Login";
 import { TopBar } from "./TopBar";
-import { bind, Button, Field, Notice, Problem, Progress, Toasts } from "./ui/kit";
+import { Notice, Problem, Progress, Toasts } from "./ui/kit";
 import { lazy } from "./ui/lazy";
-import { Logo, Preferences } from "./ui/Preferences";
-
-export const loginProblem = signal<Error | undefined>(undefined);
+import { Logo } from "./ui/Preferences";
 
 const SCREENS: [id: string, title: () => string, icon: LucideIcon, view: ComponentType][] = [
   ["home", () => t("Home"), House, Home],
@@ -43,43 +41,6 @@ const SCREENS: [id: string, title: () => string, icon: LucideIcon, view: Compone
 ];
 const UndoDialog = lazy(() => import("./history/UndoDialog"));
 const ProofDialog = lazy(() => import("./proof/ProofDialog"));
-
-function Login() {
-  const [user, setUser] = useState("");
-  const [password, setPassword] = useState("");
-  const action = useAction();
-  const submit = (event: Event) => {
-    event.preventDefault();
-    loginProblem.value = undefined;
-    void action.run(async () => (me.value = await request<Me>("POST", "login", { user, password })));
-  };
-  return (
-    <main class="login">
-      <form class="card" onSubmit={submit}>
-        <h1 class="row">
-          <Logo /> FaunaDB
-        </h1>
-        <p class="muted">{t("See what happened, take it back, prove it.")}</p>
-        <Field label={t("User")}>
-          <input required autofocus autocomplete="username" autocapitalize="off" {...bind(user, setUser)} />
-        </Field>
-        <Field label={t("Password")}>
-          <input type="password" autocomplete="current-password" {...bind(password, setPassword)} />
-        </Field>
-        <Problem error={action.error ?? loginProblem.value} />
-        <Button type="submit" kind="primary" disabled={action.busy}>
-          {t("Log in")}
-        </Button>
-        {me.value?.logins.includes("token") && (
-          <p class="muted small">
-            {t("Or press Enter in the terminal where the console runs, and open the link that it prints.")}
-          </p>
-        )}
-      </form>
-      <Preferences />
-    </main>
-  );
-}
 
 /** One screen. A fault in it leaves the frame usable. */
 function Screen({ view: View }: { view: ComponentType }) {
@@ -96,6 +57,7 @@ function Console() {
   useEffect(() => (setLive(true), () => setLive(false)), []);
   useEffect(() => void (document.title = [route.value.params.table, title(), "FaunaDB"].filter(Boolean).join(" · ")));
   useEffect(() => void (settings.error && settings.reload()), [schemaRevision.value]);
+  if (isExpired(settings.error)) return <Login expiredUser={me.value!.user!} />;
   return (
     <div class="frame">
       <button class="skip button" onClick={() => document.querySelector("main")!.focus()}>
@@ -124,7 +86,7 @@ function Console() {
           <Progress />
         )}
       </main>
-      {undoing.value && <UndoDialog target={undoing.value} />}
+      {undoing.value && <UndoDialog key={undoing.value} target={undoing.value} />}
       {proving.value && <ProofDialog find={proving.value.find} />}
       <Toasts />
     </div>

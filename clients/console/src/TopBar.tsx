@@ -10,6 +10,7 @@ import { name } from "./lib/sql";
 import { store } from "./lib/storage";
 import { ago, duration, nowUs, parseTime, shortTime, zoneName } from "./lib/time";
 import { findings, verification } from "./lib/verification";
+import { PasswordDialog } from "./screens/Login";
 import { bind, Button, classes, Code, Dialog, Drawer, Field, Notice, Problem } from "./ui/kit";
 import { Preferences } from "./ui/Preferences";
 import { RunDialog } from "./ui/RunDialog";
@@ -98,11 +99,18 @@ function ClockDialog({ at, close }: Closing & { at?: number }) {
   );
 }
 
-function Account({ close }: Closing) {
+function Account({ close, changePassword }: Closing & { changePassword(): void }) {
   const action = useAction();
   const logOut = () => action.run(() => request("POST", "logout", {}).then(() => location.replace(location.pathname)));
   return (
-    <Dialog title={me.value!.account!} close={close} actions={<Button onClick={logOut}>{t("Log out")}</Button>}>
+    <Dialog
+      title={me.value!.account!}
+      close={close}
+      actions={[
+        <Button onClick={changePassword}>{t("Change password")}</Button>,
+        <Button onClick={logOut}>{t("Log out")}</Button>,
+      ]}
+    >
       <Preferences />
       <p class="muted">{t("Times are shown in {zone}, the server's current offset.", { zone: zoneName() })}</p>
       <p class="muted small">
@@ -170,7 +178,7 @@ function Verified() {
 }
 
 export function TopBar({ screens }: { screens: Screens }) {
-  const [open, setOpen] = useState<"search" | "clock" | "account" | "database" | "log">();
+  const [open, setOpen] = useState<"search" | "clock" | "account" | "password" | "database" | "log">();
   const close = () => setOpen(undefined);
   const at = route.value.screen === "data" && !lacks("history") ? timeParam(params.value.at) : undefined;
   const db = database.value;
@@ -178,7 +186,9 @@ export function TopBar({ screens }: { screens: Screens }) {
   useKey((event) => {
     if (event.key === "k" && (event.ctrlKey || event.metaKey)) (event.preventDefault(), setOpen("search"));
   });
-  const choose = (chosen: string) => (store("database", chosen), go(href(route.value.screen, { db: chosen })));
+  // The parameters of Data and History name things in the previous database.
+  const kept = ["data", "history"].includes(route.value.screen) ? {} : params.value;
+  const choose = (chosen: string) => (store("database", chosen), go(href(route.value.screen, { ...kept, db: chosen })));
   return (
     <header class={classes("top", at !== undefined && "past")}>
       <select aria-label={t("Database")} {...bind(db ?? "", choose)}>
@@ -215,7 +225,8 @@ export function TopBar({ screens }: { screens: Screens }) {
       </Button>
       {open === "search" && <Palette screens={screens} close={close} />}
       {open === "clock" && <ClockDialog at={at} close={close} />}
-      {open === "account" && <Account close={close} />}
+      {open === "account" && <Account close={close} changePassword={() => setOpen("password")} />}
+      {open === "password" && <PasswordDialog close={close} />}
       {open === "database" && <NewDatabase close={close} />}
       {open === "log" && <StatementLog close={close} />}
     </header>

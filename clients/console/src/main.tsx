@@ -1,7 +1,7 @@
 // The entry point: logs in with the link's one-time token, if there is one, and shows the console.
 import { render } from "preact";
-import { App, loginProblem } from "./App";
-import { type Me, me, request } from "./lib/api";
+import { App } from "./App";
+import { loginProblem, type Me, me, request } from "./lib/api";
 import { preferredLanguage, setLanguage } from "./lib/i18n";
 import { go } from "./lib/route";
 

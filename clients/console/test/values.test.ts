@@ -1,3 +1,4 @@
+import { withType } from "../src/data/definitions";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Column, keepLineEndings, kindOf, literal, members, shortestFloat, unstorable } from "../src/data/values";
@@ -114,4 +115,12 @@ test("a privilege names the grants behind it", () => {
   assert.equal(grants[3].privileges.get("SELECT"), "`id`, `a ON b`");
   assert.equal(withoutPassword(`${grants[0].sql} WITH GRANT OPTION`), "GRANT USAGE ON *.* TO `ann`@`%` WITH GRANT OPTION");
   assert.equal(parseGrant("GRANT `reader` TO `ann`@`%`"), undefined);
+});
+
+test("a column keeps its attributes under another type", () => {
+  const created =
+    "CREATE TABLE `t` (\n  `a` enum('x) y','it''s') COLLATE utf8mb4_bin DEFAULT 'x) y',\n  `a b` int(10) unsigned NOT NULL\n)";
+  assert.equal(withType(created, "a", "TEXT"), "`a` TEXT COLLATE utf8mb4_bin DEFAULT 'x) y'");
+  assert.equal(withType(created, "a", "BLOB"), "`a` BLOB DEFAULT 'x) y'");
+  assert.equal(withType(created, "a b", "BIGINT"), "`a b` BIGINT NOT NULL");
 });

@@ -1,12 +1,14 @@
 // The Data screen: the list of tables, and the rows, structure or diagram of the selected one.
-import { Eye, Plus, Table2, Upload } from "lucide-preact";
-import { useState } from "preact/hooks";
+import { Eye, GitFork, Plus, RotateCcw, Table2, Upload } from "lucide-preact";
+import { useEffect, useState } from "preact/hooks";
+import { BringBack, lastMoment, MissingTable, useLastCommit } from "../history/Dropped";
+import { preview } from "../history/undo";
 import { errno } from "../lib/api";
-import { database, listTables } from "../lib/catalog";
+import { database, isSystem, lacks, listTables } from "../lib/catalog";
 import { useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { revision, schemaRevision } from "../lib/live";
-import { go, href, hrefWith, params, timeParam } from "../lib/route";
+import { go, href, hrefWith, params, setParams, timeParam } from "../lib/route";
 import { qualified } from "../lib/sql";
 import { Await, bind, Button, Empty, Problem, Progress, Tabs } from "../ui/kit";
 import { lazy } from "../ui/lazy";
@@ -19,9 +21,16 @@ import { loadTable, type Table } from "./table";
 const Diagram = lazy(() => import("./Diagram"));
 const LISTED_MAX = 500;
 
+/** Move to the last moment of a table that no longer exists, at which the history of its rows can be opened. */
+function LastRows({ db, name }: { db: string; name: string }) {
+  const last = useLastCommit(db, name).value;
+  useEffect(() => void (last && setParams({ at: String(lastMoment(last)) }, true)), [last]);
+  return last === null ? <MissingTable db={db} name={name} /> : <Progress />;
+}
+
 function TableView({ db, name }: { db: string; name: string }) {
   const { tab = "rows", at, row, change, sort, desc, where } = params.value;
-  const [known] = useState<{ table?: Table }>({});
+  const [known] = useState<{ table?: Table; isMissing?: boolean }>({});
   const loaded = useLoad(
     async (signal) => {
       const table = await loadTable(db, name, signal);
@@ -30,9 +39,21 @@ function TableView({ db, name }: { db: string; name: string }) {
     },
     [],
     // Not every account is told of others' changes, so each new query checks the definition.
-    { refresh: String([schemaRevision.value, at === undefined, row, sort, desc, where]) },
+    {
+      refresh: String([
+        schemaRevision.value,
+        at === undefined,
+        row,
+        sort,
+        desc,
+        where,
+        (tab === "structure" || known.isMissing) && revision.value,
+      ]),
+    },
   );
-  const wasDropped = errno(loaded.error) === 1146 && (timeParam(at) !== undefined || !!row || !!change);
+  const isMissing = (known.isMissing = errno(loaded.error) === 1146 || errno(loaded.error) === 1049);
+  const wasDropped = isMissing && timeParam(at) !== undefined;
+  if (isMissing && !wasDropped) return row || change ? <LastRows db={db} name={name} /> : <MissingTable db={db} name={name} />;
   if (loaded.error && !wasDropped) return <Problem error={loaded.error} />;
   if (!loaded.value && !wasDropped) return <Progress />;
   return tab === "structure" && loaded.value ? (
@@ -71,6 +92,29 @@ export default function DataScreen() {
         {t("Import")}
       </Button>
     </>
+  );
+  const time = timeParam(at);
+  const ofDatabase = db !== undefined && !isSystem(db) && !lacks("history") && tables.value && (
+    <span class="row end grow nowrap small">
+      {time !== undefined && (
+        <Button
+          icon={RotateCcw}
+          kind="quiet"
+          title={t("Restore the database to this time")}
+          onClick={() => preview({ kind: "restore", database: db, at: time })}
+        >
+          <span class="roomy">{t("Restore the database to this time")}</span>
+        </Button>
+      )}
+      <Button
+        icon={GitFork}
+        kind="quiet"
+        title={t("Fork the database")}
+        onClick={() => preview({ kind: "fork", database: db, at: time })}
+      >
+        <span class="roomy">{t("Fork the database")}</span>
+      </Button>
+    </span>
   );
   const tabs = (["rows", "structure", "diagram"] as const).map((id): [string, string, string] => [
     id,
@@ -111,6 +155,7 @@ export default function DataScreen() {
             <div class="pane-head">
               <h1 title={name}>{name}</h1>
               <Tabs label={t("Views of the table")} current={tab} tabs={tabs} />
+              {ofDatabase}
             </div>
             {tab === "diagram" ? <Diagram db={db} current={name} /> : <TableView key={qualified(db, name)} db={db} name={name} />}
           </div>
@@ -118,14 +163,20 @@ export default function DataScreen() {
       ) : (
         <div class="pane">
           <h1 class="unseen">{t("Data")}</h1>
-          <Await from={tables}>
-            {() => (
-              <Empty icon={Table2} text={t("No tables yet. Drop a CSV here, or load the sample shop.")}>
-                <SampleButton />
-                {creating}
-              </Empty>
-            )}
-          </Await>
+          {errno(tables.error) === 1049 && !lacks("history") ? (
+            <Empty icon={Table2} text={t("There is no database {name} now.", { name: db! })}>
+              <BringBack database={db!} />
+            </Empty>
+          ) : (
+            <Await from={tables}>
+              {() => (
+                <Empty icon={Table2} text={t("No tables yet. Drop a CSV here, or load the sample shop.")}>
+                  <SampleButton />
+                  {creating}
+                </Empty>
+              )}
+            </Await>
+          )}
         </div>
       )}
       {dialog?.kind === "import" && (

@@ -1,21 +1,26 @@
 // The tables of a database, joined by their foreign keys.
 import dagre from "@dagrejs/dagre";
-import { KeyRound, Link2, ZoomIn, ZoomOut } from "lucide-preact";
+import { KeyRound, Link2, ListTree, ZoomIn, ZoomOut } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { listColumns } from "../lib/catalog";
 import { useLoad, useSize } from "../lib/hooks";
 import { t } from "../lib/i18n";
-import { schemaRevision } from "../lib/live";
+import { revision } from "../lib/live";
 import { href } from "../lib/route";
 import { Await, Button, classes } from "../ui/kit";
-import { loadForeignKeys } from "./table";
+import { loadForeignKeys, loadIndexes } from "./table";
 
 const [WIDTH, HEAD, LINE] = [240, 34, 24];
 const COLUMNS_MAX = 16;
 const TABLES_MAX = 150;
 
 async function layOut(db: string, current: string, signal: AbortSignal) {
-  const [all, allKeys] = await Promise.all([listColumns(db, signal), loadForeignKeys(db, undefined, signal)]);
+  const [all, allKeys, allIndexes] = await Promise.all([
+    listColumns(db, signal),
+    loadForeignKeys(db, undefined, signal),
+    loadIndexes(db, undefined, signal),
+  ]);
+  const indexesOf = (name: string) => allIndexes.filter((each) => each.table === name && each.name !== "PRIMARY");
   const inside = allKeys.filter((key) => key.parentDatabase === db && all.has(key.parent) && all.has(key.table));
   const near = new Set([
     current,
@@ -25,7 +30,8 @@ async function layOut(db: string, current: string, signal: AbortSignal) {
   const keys = inside.filter((key) => names.includes(key.table) && names.includes(key.parent));
   const graph = new dagre.graphlib.Graph().setGraph({ rankdir: "LR", nodesep: 24, ranksep: 72, marginx: 32, marginy: 24 });
   const id = (name: string) => String(names.indexOf(name));
-  const heightOf = (name: string) => HEAD + LINE * Math.min(all.get(name)!.length, COLUMNS_MAX + 1) + 6;
+  const heightOf = (name: string) =>
+    HEAD + LINE * (Math.min(all.get(name)!.length, COLUMNS_MAX + 1) + indexesOf(name).length) + 6;
   for (const key of keys.filter((each) => each.table !== each.parent)) {
     for (const name of [key.table, key.parent]) graph.setNode(id(name), { width: WIDTH, height: heightOf(name) });
     graph.setEdge(id(key.table), id(key.parent), {});
@@ -34,7 +40,7 @@ async function layOut(db: string, current: string, signal: AbortSignal) {
   // Tables without a relation fill columns below the others.
   const bottoms = Array<number>(3).fill(graph.graph().height ?? 24);
   const boxes = names.map((name) => {
-    const box = { name, columns: all.get(name)! };
+    const box = { name, columns: all.get(name)!, indexes: indexesOf(name) };
     if (graph.hasNode(id(name))) {
       const { x, y, height } = graph.node(id(name));
       return { ...box, left: x - WIDTH / 2, top: y - height / 2 };
@@ -75,7 +81,7 @@ async function layOut(db: string, current: string, signal: AbortSignal) {
 }
 
 export default function Diagram({ db, current }: { db: string; current: string }) {
-  const loaded = useLoad((signal) => layOut(db, current, signal), [db, current], { refresh: schemaRevision.value });
+  const loaded = useLoad((signal) => layOut(db, current, signal), [db, current], { refresh: revision.value });
   const [chosen, setZoom] = useState<number>();
   const [ref, room] = useSize<HTMLDivElement>();
   const zoom = chosen ?? Math.max(0.6, Math.min(1, (room.width - 16) / (loaded.value?.width || 1)));
@@ -122,6 +128,13 @@ export default function Diagram({ db, current }: { db: string; current: string }
                     {box.columns.length > COLUMNS_MAX && (
                       <div class="muted">{t("{n} more", { n: box.columns.length - COLUMNS_MAX })}</div>
                     )}
+                    {box.indexes.map((index) => (
+                      <div class="index" title={index.name}>
+                        <ListTree aria-hidden />
+                        <span>{index.columns.join(", ")}</span>
+                        <span class="muted">{index.unique ? "UNIQUE" : index.type === "BTREE" ? "INDEX" : index.type}</span>
+                      </div>
+                    ))}
                   </div>
                 ))}
               </div>

@@ -4,14 +4,17 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { request, written } from "../lib/api";
 import { size } from "../lib/bytes";
 import { database } from "../lib/catalog";
-import { outcomeText, useAction } from "../lib/hooks";
+import { outcomeText, useAction, useLoad } from "../lib/hooks";
 import { t, tn } from "../lib/i18n";
 import { changed } from "../lib/live";
 import { go, href } from "../lib/route";
 import { writing } from "../lib/session";
 import { shellWord } from "../lib/sql";
+import { bytesColumns } from "../sql/formats";
 import { bind, Button, Checkbox, Code, Dialog, Field, Listing, Notice, Problem, Progress, toast } from "../ui/kit";
 import { type Chosen, commandLine, ImportOptions, parameters } from "./ImportOptions";
+
+const SAMPLE_BYTES = 1 << 20;
 
 interface Report {
   tables: { name: string; rows: number; columns: { name: string; type: string }[] }[];
@@ -57,7 +60,16 @@ export function ImportDialog({ dropped, tables, close }: { dropped?: File; table
   const isShown = useRef(true);
   useEffect(() => () => void (isShown.current = false), []);
   const exists = db === database.value && tables.includes(table);
-  const allOptions = { ...options, add: exists && add ? "true" : "" };
+  const [asBytes, setAsBytes] = useState(true);
+  const hexadecimal = useLoad(
+    async () => (file ? bytesColumns(await file.slice(0, SAMPLE_BYTES).text(), file.size <= SAMPLE_BYTES) : []),
+    [file],
+  );
+  // A file does not say whether 0x00ff is text. The columns of an existing table do, and so does a type that the user gives.
+  const typed = (options.type ?? "").split(";").map((each) => each.split("=")[0].trim());
+  const undecided = exists ? [] : (hexadecimal.value ?? []).filter((each) => !typed.includes(each) && !each.includes(";"));
+  const type = [options.type, ...(asBytes ? undecided : []).map((each) => `${each}=LONGBLOB`)].filter(Boolean).join("; ");
+  const allOptions = { ...options, type, add: exists && add ? "true" : "" };
 
   async function upload(cancelled: AbortSignal) {
     const given = parameters({ database: db, table: table || tableName(file), name: file!.name, ...allOptions });
@@ -110,7 +122,7 @@ export function ImportDialog({ dropped, tables, close }: { dropped?: File; table
     setFile(chosen);
   }
   const actions = (
-    <Button type="submit" kind="primary" disabled={!file || !db || (exists && !add) || action.busy}>
+    <Button type="submit" kind="primary" disabled={!file || hexadecimal.loading || !db || (exists && !add) || action.busy}>
       {t("Import")}
     </Button>
   );
@@ -130,6 +142,11 @@ export function ImportDialog({ dropped, tables, close }: { dropped?: File; table
       {exists && (
         <Checkbox checked={add} set={setAdd}>
           {t("This table exists. Add the rows to it.")}
+        </Checkbox>
+      )}
+      {undecided.length > 0 && (
+        <Checkbox checked={asBytes} set={setAsBytes}>
+          {t("Import the 0x… values of {columns} as bytes", { columns: undecided.join(", ") })}
         </Checkbox>
       )}
       <Problem error={action.error} />

@@ -7,7 +7,7 @@ import { t, tn } from "../lib/i18n";
 import { Diff, keyText, type RowChange } from "../ui/Diff";
 import { Button, Code, Dialog, Listing, Notice, Problem } from "../ui/kit";
 import { Value } from "../ui/Value";
-import { commit, type Conflict, type Edit, editsOf, inOrder, stage, statement, unstage } from "./staging";
+import { commit, type Conflict, type Edit, editsOf, inOrder, problemOf, refused, stage, statement, unstage } from "./staging";
 import { binaryColumns, fullBytes, type Table, valuesOf } from "./table";
 
 const title = ({ table, seen }: Edit) =>
@@ -28,7 +28,15 @@ function describe(edit: Edit): RowChange {
     </Button>
   );
   const after = edit.deleted ? null : new Map([...(before ?? []), ...values]);
-  return { title: title(edit), before, after, binary: binaryColumns(table), differing: new Set(edit.values.keys()), actions };
+  return {
+    title: title(edit),
+    before,
+    after,
+    binary: binaryColumns(table),
+    differing: new Set(edit.values.keys()),
+    actions,
+    problem: problemOf(edit),
+  };
 }
 
 function ConflictView({ conflict: { edit, current }, resolve }: { conflict: Conflict; resolve(): void }) {
@@ -160,7 +168,7 @@ export function StagedBar({ table }: { table: Table }) {
             </>
           ) : (
             <>
-              <Problem error={action.error} />
+              {action.error !== refused.value?.error && <Problem error={action.error} />}
               <Diff changes={inOrder(edits).map(describe)} />
               {automatic.length > 0 && edits.some((edit) => edit.seen && !edit.deleted) && (
                 <Notice>{t("The table's ON UPDATE clause also sets {columns}.", { columns: automatic.join(", ") })}</Notice>

@@ -134,7 +134,7 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
     const list = restorable.map((column) => name(column.name));
     function write(convert: Convert) {
       const key = rowKey.map((value, part) => (isInstant(table.columns[table.key[part]]) ? convert(value) : value));
-      const past = `${table.sql} FOR SYSTEM_TIME AS OF '${convert(exactTime(at))}'`;
+      const past = `${then.sql} FOR SYSTEM_TIME AS OF '${convert(exactTime(at))}'`;
       const source = `SELECT ${list.join(", ")} FROM ${past} WHERE ${keyCondition(table, key)}`;
       const assignments = list.map((each) => `t.${each} = was.${each}`).join(", ");
       const target = table.key.map((index, part) => `t.${equals(table.columns[index], key[part])}`).join(" AND ");
@@ -260,7 +260,7 @@ function Versions({ table, now, rowKey }: { table: Table; now?: Table; rowKey: s
                     )}
                     {version.op !== "ALTER" && (
                       <>
-                        <Button icon={Undo2} onClick={() => previewUndo({ transaction: version.transaction })}>
+                        <Button icon={Undo2} onClick={() => previewUndo(version.transaction)}>
                           {t("Undo transaction")}
                         </Button>
                         <Button

@@ -1,9 +1,10 @@
 // The Rows tab: the grid with its filters, staged edits, time slider and row drawer.
 import { KeyRound, Link2, Lock, PanelRightOpen, Plus, RefreshCw, Sigma, Table2, Trash2, Undo2 } from "lucide-preact";
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { previewUndo } from "../history/undo";
+import { BringBack } from "../history/Dropped";
+import { preview } from "../history/undo";
 import { type Cell, shownInZone } from "../lib/api";
-import { lacks } from "../lib/catalog";
+import { databases, lacks } from "../lib/catalog";
 import { useLoad } from "../lib/hooks";
 import { count, t, tn } from "../lib/i18n";
 import { changed, revision } from "../lib/live";
@@ -18,11 +19,12 @@ import { Pages } from "./pages";
 import { StagedBar } from "./Review";
 import { RowDrawer } from "./RowDrawer";
 import { Slider } from "./Slider";
-import { type Edit, editId, editOf, editsOf, followRows, newRow, setCell, stage } from "./staging";
+import { type Edit, editId, editOf, editsOf, followRows, newRow, problemOf, setCell, stage } from "./staging";
 import {
   type Filter,
   filterCondition,
   fullBytes,
+  inapplicable,
   isFilter,
   keyOf,
   orderBy,
@@ -34,7 +36,7 @@ import {
   tableAt,
 } from "./table";
 import { TimeDiff } from "./TimeDiff";
-import { type Column, isInstant, isNumeric, unstorable } from "./values";
+import { type Column, isInstant, isNumeric, tidy, unstorable } from "./values";
 
 function heading(table: Table, column: Column, index: number, sort: Sort): GridColumn {
   const isForeign = table.foreignKeys.some((key) => key.columns.includes(column.name));
@@ -115,6 +117,9 @@ function useCursor(pages: Pages, added: number, paused: boolean) {
   return [position, setCursor] as const;
 }
 
+/** The cells from which foreign keys were followed, by URL, so that Back returns to them. */
+const departures = new Map<string, Position>();
+
 interface Editing {
   edit: Edit;
   column: Column;
@@ -138,7 +143,9 @@ function RowGrid({
   conditions: string[];
 }) {
   const { sort: sortColumn, desc, row: rowParam, change } = params.value;
-  const sort = sortColumn === undefined ? undefined : { column: sortColumn, descending: desc === "1" };
+  const sort = !wanted.columns.some((each) => each.name === sortColumn)
+    ? undefined
+    : { column: sortColumn!, descending: desc === "1" };
   const [editing, setEditing] = useState<Editing>();
   // Rows must not move under an open editor.
   const { pages, stale, onVisible } = usePages(wanted, now, wantedAt, conditions, sort, !!editing?.inline);
@@ -157,6 +164,13 @@ function RowGrid({
   useEffect(() => void (isPinned || followRows(table, pages.view, pages.loaded())), [pages, pages.version.value, isPinned]);
   const total = added.length + pages.count;
   const cursor = position && position.row < total && position.column < table.columns.length ? position : null;
+
+  useEffect(() => {
+    const left = departures.get(location.hash);
+    if (!left || stale) return;
+    if (left.row < total || !pages.more) (departures.delete(location.hash), setCursor(left));
+    else if (!pages.counting) void pages.countExactly();
+  }, [pages, stale, total]);
 
   /** Return the edit of the row at a position of the grid, which is empty if nothing is staged. */
   function editAt(index: number): Edit | undefined {
@@ -197,20 +211,20 @@ function RowGrid({
         hint: t("Now: {value}", { value: found.present.cells[today]?.slice(0, 200) ?? "NULL" }),
       };
     });
+    const problem = problemOf(edit);
+    if (problem) return { cells, label: "!", mark: "refused", hint: problem.message };
     if (!found) return { cells, label: "+", mark: "added" };
     const label = count(index - added.length + 1);
     if (found.present === null) return { cells, label: `− ${label}`, mark: "gone", hint: t("No row has exactly this key now.") };
     return edit.deleted ? { cells, label: `− ${label}`, mark: "removed" } : { cells, label };
   }
 
+  const unchangeable = (edit: Edit, column: Column) =>
+    readOnly ??
+    (column.generated ? t("The server computes this column.") : edit.deleted ? t("This row is staged for deletion.") : undefined);
+
   async function startEditing(edit: Edit, column: Column, { typed, inline = false }: { typed?: string; inline?: boolean } = {}) {
-    const reason =
-      readOnly ??
-      (column.generated
-        ? t("The server computes this column.")
-        : edit.deleted
-          ? t("This row is staged for deletion.")
-          : undefined);
+    const reason = unchangeable(edit, column);
     if (reason && typed !== undefined) return toast(reason);
     const index = table.columns.indexOf(column);
     let value = edit.values.has(column.name) ? edit.values.get(column.name) : edit.seen?.cells[index];
@@ -220,6 +234,15 @@ function RowGrid({
       if (value == null) return;
     }
     setEditing({ edit, column, value, typed, reason, inline: inline && !reason && fitsInline(column, value) });
+  }
+
+  function paste({ row, column: index }: Position, text: string) {
+    const [edit, column] = [editAt(row), table.columns[index]];
+    if (!edit) return;
+    const value = tidy(column, text.replace(/\r?\n$/, "")); // a spreadsheet ends a copied cell with a line break
+    const refusal = unchangeable(edit, column) ?? unstorable(column, value);
+    if (refusal) toast(refusal);
+    else setCell(edit, column.name, value);
   }
 
   function openRow(index: number) {
@@ -295,9 +318,17 @@ function RowGrid({
           </Button>
         )}
         {at !== undefined && now && !now.isView && (
-          <Button icon={Undo2} onClick={() => previewUndo({ table: now.sql, at, isFiltered: filters.length > 0 })}>
+          <Button
+            icon={Undo2}
+            onClick={() =>
+              preview({ kind: "restore", database: now.database, table: now.name, at, isFiltered: filters.length > 0 })
+            }
+          >
             {t("Restore the table to this time")}
           </Button>
+        )}
+        {!now && (
+          <BringBack database={table.database} table={databases.value?.includes(table.database) ? table.name : undefined} />
         )}
         {!readOnly && (
           <Button icon={Plus} onClick={() => setAdding(true)}>
@@ -315,6 +346,16 @@ function RowGrid({
         />
         <Button icon={RefreshCw} label={t("Refresh")} onClick={() => changed(true)} />
       </div>
+      {filters
+        .map((filter) => [filter[0], inapplicable(table, filter)])
+        .map(
+          ([column, reason]) =>
+            reason && (
+              <Notice kind="warning">
+                {t("The filter on {column} is not applied.", { column: column! })} {reason}
+              </Notice>
+            ),
+        )}
       <div class={stale ? "grid-frame stale" : "grid-frame"} aria-busy={stale}>
         {pages.error && <Problem error={pages.error} />}
         <Grid
@@ -331,6 +372,8 @@ function RowGrid({
           onSort={onSort}
           onOpenRow={openRow}
           onKey={onKey}
+          onPaste={paste}
+          onFollow={(from) => departures.set(location.hash, from)}
           onActivate={({ row, column }, typed) =>
             editAt(row) && startEditing(editAt(row)!, table.columns[column], { typed, inline: true })
           }
@@ -410,13 +453,10 @@ export function Rows({ db, name, now }: { db: string; name: string; now?: Table 
   const shown = latest.current;
 
   const filters = listParam<Filter>(params.value.where, isFilter);
-  let conditions: string[] = [];
-  let problem = past.error;
-  try {
-    if (shown) conditions = filters.map((filter) => filterCondition(shown.table, filter));
-  } catch (error) {
-    problem = error as Error;
-  }
+  const conditions = shown
+    ? filters.filter((filter) => !inapplicable(shown.table, filter)).map((filter) => filterCondition(shown.table, filter))
+    : [];
+  const problem = past.error;
   const isDiff = at !== undefined && (to !== undefined || params.value.to === "now");
   return (
     <>

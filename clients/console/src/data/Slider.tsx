@@ -13,7 +13,7 @@ import { Button, classes } from "../ui/kit";
 
 const describe = (commit: Commit) => `${shortTime(commit.us)} · ${what(commit)}`;
 const what = (commit: Commit) =>
-  [commit.user, commit.ddl ? t("definition changed") : tn(commit.rows, "{n} row", "{n} rows")].filter(Boolean).join(" · ");
+  [commit.user, commit.ddl ? commit.statements : tn(commit.rows, "{n} row", "{n} rows")].filter(Boolean).join(" · ");
 
 export function Slider({ db, name, at, to, isDiff }: { db: string; name: string; at?: number; to?: number; isDiff: boolean }) {
   const missing = lacks("history");

@@ -1,14 +1,17 @@
 // A table's structure, and the dialogs that create and alter tables.
-import { KeyRound, Pencil, Plus, Trash2, X } from "lucide-preact";
+import { KeyRound, Pencil, Plus, Shapes, Trash2, X } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { query } from "../lib/api";
+import { lacks } from "../lib/catalog";
 import { useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
-import { go, href } from "../lib/route";
+import { go, href, listParam, params, setParams } from "../lib/route";
 import { name, qualified } from "../lib/sql";
 import { Await, Badge, bind, Button, Card, Checkbox, Code, Field, Listing, Notice } from "../ui/kit";
 import { RunDialog } from "../ui/RunDialog";
-import type { Table } from "./table";
+import { withType } from "./definitions";
+import { blankKey, ColumnChoice, keyClause, type KeyDraft, KeyFields } from "./ForeignKeys";
+import { type Filter, isFilter, type Table } from "./table";
 
 const TYPES = [
   "INT",
@@ -63,10 +66,15 @@ export function NewTable({ db, close }: { db: string; close(): void }) {
     { name: "id", type: "BIGINT AUTO_INCREMENT", required: true, isKey: true },
     blank,
   ]);
+  const [keys, setKeys] = useState<KeyDraft[]>([]);
+  const clauses = keys.map((each) => keyClause(db, each));
   const named = columns.filter((each) => each.name);
   const key = named.filter((each) => each.isKey).map((each) => name(each.name));
-  const lines = [...named.map(definition), ...(key.length ? [`PRIMARY KEY (${key.join(", ")})`] : [])];
-  const sql = table && named.length ? `CREATE TABLE ${qualified(db, table)} (\n  ${lines.join(",\n  ")}\n)` : undefined;
+  const lines = [...named.map(definition), ...(key.length ? [`PRIMARY KEY (${key.join(", ")})`] : []), ...clauses];
+  const sql =
+    table && named.length && clauses.every(Boolean)
+      ? `CREATE TABLE ${qualified(db, table)} (\n  ${lines.join(",\n  ")}\n)`
+      : undefined;
   return (
     <RunDialog
       title={t("New table")}
@@ -96,9 +104,23 @@ export function NewTable({ db, close }: { db: string; close(): void }) {
           </div>
         );
       })}
-      <div>
+      {keys.map((draft, index) => (
+        <div class="row nowrap">
+          <KeyFields
+            db={db}
+            all={named.map((each) => each.name)}
+            draft={draft}
+            set={(changed) => setKeys(keys.with(index, changed))}
+          />
+          <Button icon={X} kind="quiet" label={t("Remove")} onClick={() => setKeys(keys.toSpliced(index, 1))} />
+        </div>
+      ))}
+      <div class="row">
         <Button icon={Plus} onClick={() => setColumns([...columns, blank])}>
           {t("Add column")}
+        </Button>
+        <Button icon={Plus} onClick={() => setKeys([...keys, blankKey])}>
+          {t("Add foreign key")}
         </Button>
       </div>
       <Types />
@@ -106,19 +128,33 @@ export function NewTable({ db, close }: { db: string; close(): void }) {
   );
 }
 
-type Alteration = { kind: "add" | "index" | "drop table" } | { kind: "rename" | "drop column" | "drop index"; name: string };
+type OfNamed = "rename" | "retype" | "drop column" | "drop index" | "drop foreign key";
+type Alteration = { kind: "add" | "index" | "foreign key" | "drop table" } | { kind: OfNamed; name: string };
 
-function Alter({ table, what, close }: { table: Table; what: Alteration; close(): void }) {
+/** Keep the grid's order and filters through the renaming of a column. */
+function followRename(before: string, after: string) {
+  const renamed = (column: string | undefined) => (column === before ? after : column);
+  const filters = listParam<Filter>(params.value.where, isFilter).map(([column, ...rest]) => [renamed(column), ...rest]);
+  setParams({ sort: renamed(params.value.sort), where: filters.length ? JSON.stringify(filters) : undefined }, true);
+}
+
+/** `created` is the table's CREATE statement. */
+function Alter({ table, created, what, close }: { table: Table; created: string; what: Alteration; close(): void }) {
+  const [key, setKey] = useState(blankKey);
+  const names = table.columns.map((each) => each.name);
   const [column, setColumn] = useState(blank);
-  const [typed, setTyped] = useState("");
+  const [typed, setTyped] = useState(what.kind === "retype" ? (table.columns[names.indexOf(what.name)]?.type ?? "") : "");
   const [chosen, setChosen] = useState<string[]>([]);
   const [unique, setUnique] = useState(false);
   const alter = (complete: unknown, clause: string) => (complete ? `ALTER TABLE ${table.sql} ${clause}` : undefined);
-  const warning = <Notice kind="warning">{t("Undo cannot revert a change of a table's definition.")}</Notice>;
+  const warning = lacks("history") && (
+    <Notice kind="warning">{t("This database has no history, so this cannot be undone.")}</Notice>
+  );
   switch (what.kind) {
     case "add":
       return (
         <RunDialog
+          undoable
           title={t("Add column")}
           sql={alter(column.name, `ADD COLUMN ${definition(column)}`)}
           verb={t("Add")}
@@ -133,32 +169,56 @@ function Alter({ table, what, close }: { table: Table; what: Alteration; close()
     case "index":
       return (
         <RunDialog
+          undoable
           title={t("Add index")}
           sql={alter(chosen.length, `ADD ${unique ? "UNIQUE " : ""}INDEX (${chosen.map(name).join(", ")})`)}
           verb={t("Add")}
           close={close}
         >
-          <div class="row">
-            {table.columns.map((each) => (
-              <Checkbox
-                checked={chosen.includes(each.name)}
-                set={(on) => setChosen(on ? [...chosen, each.name] : chosen.filter((other) => other !== each.name))}
-              >
-                {each.name}
-              </Checkbox>
-            ))}
-          </div>
+          <ColumnChoice all={names} chosen={chosen} set={setChosen} />
           <Checkbox checked={unique} set={setUnique}>
             UNIQUE
           </Checkbox>
         </RunDialog>
       );
+    case "foreign key":
+      return (
+        <RunDialog
+          undoable
+          title={t("Add foreign key")}
+          sql={alter(keyClause(table.database, key), `ADD ${keyClause(table.database, key)}`)}
+          verb={t("Add")}
+          close={close}
+        >
+          <KeyFields db={table.database} all={names} draft={key} set={setKey} />
+        </RunDialog>
+      );
+    case "retype": {
+      const modified = typed && withType(created, what.name, typed);
+      return (
+        <RunDialog
+          undoable
+          title={t("Change the type of {name}", what)}
+          sql={alter(modified, `MODIFY COLUMN ${modified}`)}
+          verb={t("Change")}
+          close={close}
+        >
+          {warning}
+          <Field label={t("Type")}>
+            <input class="mono" list="types" {...bind(typed, setTyped)} />
+          </Field>
+          <Types />
+        </RunDialog>
+      );
+    }
     case "rename":
       return (
         <RunDialog
+          undoable
           title={t("Rename {name}", what)}
           sql={alter(typed, `RENAME COLUMN ${name(what.name)} TO ${name(typed)}`)}
           verb={t("Rename")}
+          done={() => followRename(what.name, typed)}
           close={close}
         >
           <Field label={t("Name")}>
@@ -169,6 +229,7 @@ function Alter({ table, what, close }: { table: Table; what: Alteration; close()
     case "drop table":
       return (
         <RunDialog
+          undoable
           title={t("Drop {name}", { name: table.name })}
           sql={typed === table.name ? `DROP TABLE ${table.sql}` : undefined}
           verb={t("Drop")}
@@ -185,6 +246,7 @@ function Alter({ table, what, close }: { table: Table; what: Alteration; close()
     default:
       return (
         <RunDialog
+          undoable
           title={t("Drop {name}", what)}
           sql={alter(true, `${what.kind.toUpperCase()} ${name(what.name)}`)}
           verb={t("Drop")}
@@ -199,20 +261,29 @@ function Alter({ table, what, close }: { table: Table; what: Alteration; close()
 
 export function Structure({ table }: { table: Table }) {
   const [what, setWhat] = useState<Alteration>();
-  const created = useLoad((signal) => query(`SHOW CREATE TABLE ${table.sql}`, { signal }), [table]);
+  const created = useLoad(
+    (signal) => query(`SET STATEMENT sql_mode = '', sql_quote_show_create = 1 FOR SHOW CREATE TABLE ${table.sql}`, { signal }),
+    [table],
+  );
   const isPrimary = (column: string) => table.indexes.some((index) => index.name === "PRIMARY" && index.columns.includes(column));
-  const add = (kind: "add" | "index", text: string) =>
+  const add = (kind: "add" | "index" | "foreign key", text: string) =>
     !table.isView && (
       <Button icon={Plus} onClick={() => setWhat({ kind })}>
         {text}
       </Button>
     );
-  const act = (kind: "rename" | "drop column" | "drop index", name: string) =>
+  const act = (kind: OfNamed, name: string) =>
     !table.isView && (
       <Button
-        icon={kind === "rename" ? Pencil : Trash2}
+        icon={kind === "rename" ? Pencil : kind === "retype" ? Shapes : Trash2}
         kind="quiet"
-        label={kind === "rename" ? t("Rename {name}", { name }) : t("Drop {name}", { name })}
+        label={
+          kind === "rename"
+            ? t("Rename {name}", { name })
+            : kind === "retype"
+              ? t("Change the type of {name}", { name })
+              : t("Drop {name}", { name })
+        }
         onClick={() => setWhat({ kind, name })}
       />
     );
@@ -239,8 +310,9 @@ export function Structure({ table }: { table: Table }) {
               <>
                 {column.extra && <Badge>{column.extra}</Badge>} {column.comment}
               </>,
-              <span class="row end">
+              <span class="row end nowrap">
                 {act("rename", column.name)}
+                {act("retype", column.name)}
                 {act("drop column", column.name)}
               </span>,
             ])}
@@ -258,16 +330,17 @@ export function Structure({ table }: { table: Table }) {
             ])}
           />
         </Card>
-        <Card title={t("Foreign keys")}>
+        <Card title={t("Foreign keys")} actions={add("foreign key", t("Add foreign key"))}>
           <Listing
             label={t("Foreign keys")}
-            head={[t("Name"), t("Columns"), t("References")]}
+            head={[t("Name"), t("Columns"), t("References"), ""]}
             rows={table.foreignKeys.map((key) => [
               <code>{key.name}</code>,
               <code>{key.columns.join(", ")}</code>,
               <a class="mono" href={href("data", { db: key.parentDatabase, table: key.parent, tab: "structure" })}>
                 {key.parent} ({key.parentColumns.join(", ")})
               </a>,
+              <span class="row end">{act("drop foreign key", key.name)}</span>,
             ])}
           />
         </Card>
@@ -275,7 +348,7 @@ export function Structure({ table }: { table: Table }) {
           <Await from={created}>{({ rows }) => <Code sql={rows[0][1]!} />}</Await>
         </Card>
       </div>
-      {what && <Alter table={table} what={what} close={() => setWhat(undefined)} />}
+      {what && <Alter table={table} created={created.value?.rows[0][1] ?? ""} what={what} close={() => setWhat(undefined)} />}
     </div>
   );
 }

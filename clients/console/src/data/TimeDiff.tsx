@@ -1,13 +1,13 @@
 // The rows of a table that differ between two times.
 import { ChevronLeft, ChevronRight, Equal } from "lucide-preact";
 import { useState } from "preact/hooks";
-import { queryInZone, shownInZone } from "../lib/api";
+import { errno, queryInZone, shownInZone } from "../lib/api";
 import { toHex } from "../lib/bytes";
 import { useLoad } from "../lib/hooks";
 import { t, tn } from "../lib/i18n";
 import { revision } from "../lib/live";
 import { hrefWith } from "../lib/route";
-import { asOf, name as quoted, qualified } from "../lib/sql";
+import { asOf, name as quoted } from "../lib/sql";
 import { exactTime, parseTime, shortTime } from "../lib/time";
 import { Diff, keyText, type RowChange } from "../ui/Diff";
 import { Await, Button, Code, Empty, Notice } from "../ui/kit";
@@ -17,6 +17,7 @@ import {
   byKey,
   type Filter,
   filterCondition,
+  inapplicable,
   readByKeys,
   type Row,
   selectList,
@@ -45,11 +46,12 @@ async function differsUnwritten(older: Table, newer: Table, from: number, to: nu
     .filter((each) => !each.hashed && !each.encrypted && !each.generated)
     .filter((each) => newer.columns.some((other) => other.name === each.name && other.type === each.type))
     .map((each) => `, IFNULL(CRC32(${quoted(each.name)}), -1)`);
-  const select = `SELECT COUNT(*), SUM(CRC32(CONCAT_WS(',', 0${values.join("")}))) FROM ${newer.sql}`;
+  const select = `SELECT COUNT(*), SUM(CRC32(CONCAT_WS(',', 0${values.join("")}))) FROM `;
   const [before, after] = await Promise.all(
-    [`${asOf(from)} WHERE row_end > '${exactTime(to)}'`, `${asOf(to)} WHERE row_start <= '${exactTime(from)}'`].map((rest) =>
-      queryInZone(select + rest, { signal, logged: null }),
-    ),
+    [
+      `${older.sql}${asOf(from)} WHERE row_end > '${exactTime(to)}'`,
+      `${newer.sql}${asOf(to)} WHERE row_start <= '${exactTime(from)}'`,
+    ].map((rest) => queryInZone(select + rest, { signal, logged: null })),
   );
   return String(before.rows) !== String(after.rows);
 }
@@ -57,16 +59,24 @@ async function differsUnwritten(older: Table, newer: Table, from: number, to: nu
 /** Return a page of the rows that differ, and their number. A row passes the filters if it does so at either time. */
 async function compare({ db, name, now, from, to: until, filters }: Props, page: number, signal: AbortSignal) {
   const to = until ?? parseTime((await queryInZone("SELECT NOW(6)", { signal, logged: null })).rows[0][0]!);
-  const [older, newer] = await Promise.all([from, to].map((time) => tableAt(db, name, now, time, signal)));
+  const [older, later] = await Promise.all([
+    tableAt(db, name, now, from, signal),
+    tableAt(db, name, now, to, signal).catch((error) =>
+      errno(error) === 1146 || errno(error) === 1049 ? null : Promise.reject(error),
+    ),
+  ]);
+  const newer = later ?? older;
   if ([...older.columns, ...newer.columns].some((each) => /^row_(start|end)$/i.test(each.name)))
     throw new Error(t("A table with its own row_start or row_end column cannot be compared."));
-  const [ended, begun] = [` WHERE row_end <= '${exactTime(to)}'`, ` WHERE row_start > '${exactTime(from)}'`];
-  const sql = [asOf(from) + ended, asOf(to) + begun]
-    .map((rest) => shownInZone(`SELECT * FROM ${qualified(db, name)}${rest};`))
-    .join("\n");
+  // If the table has been dropped by then, all its rows have ended and none has begun.
+  const ended = `${older.sql}${asOf(from)} WHERE ${later ? `row_end <= '${exactTime(to)}'` : "TRUE"}`;
+  const begun = later
+    ? `${later.sql}${asOf(to)} WHERE row_start > '${exactTime(from)}'`
+    : `${older.sql}${asOf(from)} WHERE FALSE`;
+  const sql = [ended, begun].map((rows) => shownInZone(`SELECT * FROM ${rows};`)).join("\n");
   const shape = (table: Table) => JSON.stringify(table.columns.map((each) => [each.name, each.type]));
   const altered = shape(older) !== shape(newer);
-  const replaced = await differsUnwritten(older, newer, from, to, signal);
+  const replaced = !!later && (await differsUnwritten(older, newer, from, to, signal));
   const binary = new Set([...binaryColumns(older), ...binaryColumns(newer)]);
 
   /** Return a row's values. Text is given as bytes if its column is binary at the other time. */
@@ -97,13 +107,11 @@ async function compare({ db, name, now, from, to: until, filters }: Props, page:
   const hasSecrets = newer.columns.some((each) => each.hashed || each.encrypted);
   const comparesValues = !hasSecrets && !altered;
   const sides = [
-    { table: older, rows: `${older.sql}${asOf(from)}${ended}`, sign: -1 },
-    { table: newer, rows: `${newer.sql}${asOf(to)}${begun}`, sign: 1 },
+    { table: older, rows: ended, sign: -1 },
+    { table: newer, rows: begun, sign: 1 },
   ];
   const passes = (table: Table) =>
-    filters
-      .map((filter) => (table.columns.some((each) => each.name === filter[0]) ? filterCondition(table, filter) : "FALSE"))
-      .join(" AND ") || "TRUE";
+    filters.map((filter) => (inapplicable(table, filter) ? "FALSE" : filterCondition(table, filter))).join(" AND ") || "TRUE";
   const rowsOf = async (statement: string) => (await queryInZone(statement, { signal })).rows;
   const countOf = async (statement: string) => Number((await rowsOf(`SELECT COUNT(*) FROM (${statement}) AS counted`))[0][0]);
   const aliases = (prefix: string, terms: string[]) => terms.map((_, at) => prefix + at);
@@ -133,7 +141,7 @@ async function compare({ db, name, now, from, to: until, filters }: Props, page:
   async function withKey() {
     const keyColumns = (table: Table) => table.key.map((index) => table.columns[index]);
     const kinds = (table: Table) => String(keyColumns(table).map((each) => each.kind));
-    if (!older.key.length || kinds(older) !== kinds(newer)) return undefined;
+    if (!later || !older.key.length || kinds(older) !== kinds(newer)) return undefined;
     const keyTerms = (table: Table) => [...keyColumns(table).map(readExpression), ...keyColumns(table).map(tieBreaker)];
     const valueTerms = (table: Table) => (comparesValues ? exact(table) : []);
     const versions = sides.map(({ table, rows, sign }) => {
@@ -159,7 +167,7 @@ GROUP BY ${[key, ...aliases("v", valueTerms(newer))].join(", ")} HAVING MAX(pass
       changes: pairs.map((pair) => change(...pair)),
     };
   }
-  return { sql, altered, replaced, ...((await withKey()) ?? (await withoutKey())) };
+  return { sql, altered, replaced, dropped: !later, ...((await withKey()) ?? (await withoutKey())) };
 }
 
 /** `shown` is the definition whose columns the filters offer. */
@@ -192,8 +200,9 @@ export function TimeDiff({ shown, ...props }: Props & { shown: Table }) {
           )}
         </div>
         <Await from={loaded}>
-          {({ sql, total, altered, replaced, changes }) => (
+          {({ sql, total, altered, replaced, dropped, changes }) => (
             <>
+              {dropped && <Notice kind="warning">{t("The table was dropped between these times.")}</Notice>}
               {altered && (
                 <Notice kind="warning">
                   {t("The table's columns changed between these times. Only rows that were written are listed.")}

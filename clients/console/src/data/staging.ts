@@ -3,7 +3,7 @@
 // A statement names only the cells that the user changed. Before it runs, its row is locked and compared with the row that
 // the user saw, in the same transaction; any difference is a conflict, and then nothing is written.
 import { signal } from "@preact/signals";
-import { ApiError, type Cell, shownInZone } from "../lib/api";
+import { ApiError, type Cell, errno, INTERRUPTED, isLost, shownInZone } from "../lib/api";
 import { t } from "../lib/i18n";
 import { type Convert, inServerZone, type Session, writing } from "../lib/session";
 import { name } from "../lib/sql";
@@ -33,6 +33,11 @@ export interface Conflict {
 
 /** The staged edits of all tables, by id. */
 export const staged = signal(new Map<string, Edit>());
+/** The edit whose statement the server refused in the last commit. */
+export const refused = signal<{ edit: Edit; error: Error } | undefined>(undefined);
+/** Return the error of an edit, until it is changed. */
+export const problemOf = ({ id }: Edit) =>
+  refused.value && staged.value.get(id) === refused.value.edit ? refused.value.error : undefined;
 let added = 0;
 /** The ids of edits that are being committed, and of new rows that have been: staging one again would insert it twice. */
 const sent = new Set<string>();
@@ -158,12 +163,21 @@ async function lock(session: Session, { table, seen }: Edit): Promise<Row | null
 
 /** Commit the edits of a table as one transaction. Returns its id, or the conflicts that prevented it. */
 export async function commit(edits: Edit[], cancelled: AbortSignal) {
+  refused.value = undefined;
   for (const edit of edits) sent.add(edit.id);
   try {
     return await write(edits, cancelled);
   } finally {
     for (const edit of edits) if (edit.seen || staged.value.has(edit.id)) sent.delete(edit.id);
   }
+}
+
+/** Attribute the server's error to an edit. Each statement has one row, so the server's row number says nothing. */
+function blamed(edit: Edit, error: Error): Error {
+  if (!errno(error) || isLost(error) || errno(error) === INTERRUPTED) return error;
+  error.message = error.message.replace(/ at row 1$/, "");
+  refused.value = { edit, error };
+  return error;
 }
 
 function write(edits: Edit[], cancelled: AbortSignal): Promise<{ conflicts: Conflict[]; transaction?: string | null }> {
@@ -186,12 +200,14 @@ function write(edits: Edit[], cancelled: AbortSignal): Promise<{ conflicts: Conf
           t("One of the changes removes or alters the row of another, so nothing was written. Commit them separately."),
         );
       const sql = await inServerZone(session, (convert) => statement(converted(edit, convert)));
-      const { results, conditions } = await session.run(sql, { logged: shownInZone(statement(edit, true)) });
+      const { results, conditions } = await session
+        .run(sql, { logged: shownInZone(statement(edit, true)) })
+        .catch((error) => Promise.reject(blamed(edit, error)));
       // Even strict mode cuts trailing blanks with a mere note.
       const cut = conditions.find(
         (each) => each.errno === 1265 && [...edit.values.keys()].some((column) => each.message.includes(`'${column}'`)),
       );
-      if (cut) throw new ApiError(cut.errno, cut.message);
+      if (cut) throw blamed(edit, new ApiError(cut.errno, cut.message));
       if (!results[0].matched_rows) throw new Error(t("A row policy forbids one of the changes, so nothing was written."));
       if (results[0].affected_rows > 1) throw new Error(t("The statement matched more than one row, so nothing was written."));
     }

@@ -1,4 +1,5 @@
 // A table's definition, and the queries that read its rows.
+import { earlierName } from "../history/commits";
 import { byName, type Cell, errno, type Options, query, queryInZone, records, type ResultColumn, send } from "../lib/api";
 import { START_LENGTH } from "../lib/bytes";
 import { isSystem } from "../lib/catalog";
@@ -18,6 +19,7 @@ export interface ForeignKey {
 }
 export interface Index {
   name: string;
+  table: string;
   unique: boolean;
   type: string;
   columns: string[];
@@ -25,7 +27,7 @@ export interface Index {
 export interface Table {
   database: string;
   name: string;
-  /** The quoted, qualified name. */
+  /** The quoted, qualified name; for a time in the past, the one that it had then. */
   sql: string;
   columns: Column[];
   /** The positions of the columns that identify a row; empty if the table has no usable key. */
@@ -62,6 +64,28 @@ WHERE TABLE_SCHEMA = ${text(database)}${only} AND REFERENCED_TABLE_NAME IS NOT N
   return [...keys.values()].filter((key) => table === undefined || key.table === table);
 }
 
+/** Return the indexes of a table or of all tables, primary keys first. */
+export async function loadIndexes(database: string, table: string | undefined, signal?: AbortSignal): Promise<Index[]> {
+  const only = table === undefined ? "" : ` AND TABLE_NAME = ${text(table)}`;
+  const sql = `SELECT * FROM information_schema.STATISTICS WHERE TABLE_SCHEMA = ${text(database)}${only} ORDER BY SEQ_IN_INDEX`;
+  const indexes = new Map<string, Index>();
+  for (const each of await records(sql, { signal })) {
+    const id = qualified(each.TABLE_NAME, each.INDEX_NAME);
+    if (!indexes.has(id))
+      indexes.set(id, {
+        name: each.INDEX_NAME,
+        table: each.TABLE_NAME,
+        unique: each.NON_UNIQUE === "0",
+        type: each.INDEX_TYPE,
+        columns: [],
+      });
+    indexes.get(id)!.columns.push(each.COLUMN_NAME);
+  }
+  return [...indexes.values()]
+    .filter((index) => table === undefined || index.table === table)
+    .sort((a, b) => Number(b.name === "PRIMARY") - Number(a.name === "PRIMARY"));
+}
+
 /** Mark the columns of which the account sees only a mask. */
 async function markMasked(from: string, columns: Column[], signal?: AbortSignal) {
   if (!columns.length) return;
@@ -76,9 +100,9 @@ export async function loadTable(database: string, table: string, signal?: AbortS
   const about = `WHERE TABLE_SCHEMA = ${text(database)} AND TABLE_NAME = ${text(table)}`;
   // information_schema may compare names without regard to case, while tables can differ in case alone.
   const own = async (statement: string) => (await records(statement, { signal })).filter((each) => each.TABLE_NAME === table);
-  const [described, parts, types, foreignKeys, denied] = await Promise.all([
+  const [described, indexes, types, foreignKeys, denied] = await Promise.all([
     query(`SHOW FULL COLUMNS FROM ${sql}`, { signal }),
-    own(`SELECT * FROM information_schema.STATISTICS ${about} ORDER BY SEQ_IN_INDEX`),
+    loadIndexes(database, table, signal),
     own(`SELECT TABLE_NAME, TABLE_TYPE FROM information_schema.TABLES ${about}`),
     loadForeignKeys(database, table, signal),
     query(`SELECT * FROM ${sql} LIMIT 0`, { signal, logged: null }).then(
@@ -113,16 +137,6 @@ export async function loadTable(database: string, table: string, signal?: AbortS
     signal,
   );
 
-  const indexes = [...new Set(parts.map((each) => each.INDEX_NAME))].map((index) => {
-    const mine = parts.filter((each) => each.INDEX_NAME === index);
-    return {
-      name: index,
-      unique: mine[0].NON_UNIQUE === "0",
-      type: mine[0].INDEX_TYPE,
-      columns: mine.map((each) => each.COLUMN_NAME),
-    };
-  });
-  indexes.sort((a, b) => Number(b.name === "PRIMARY") - Number(a.name === "PRIMARY"));
   const positions = (index: Index) => index.columns.map((each) => columns.findIndex((column) => column.name === each));
   const identifying = indexes.find((index) => index.unique && positions(index).every((at) => at >= 0 && !columns[at].nullable));
   const isView = isSystem(database) || inServerZone;
@@ -180,10 +194,22 @@ export async function tableAt(
   signal?: AbortSignal,
 ): Promise<Table> {
   if (now && !now.wholeRows) return now;
-  const sql = qualified(database, table);
+  let sql = qualified(database, table);
   const shape = async (time?: number, list = "*") =>
-    (await queryInZone(`SELECT ${list} FROM ${sql}${asOf(time)} LIMIT 0`, { signal, logged: null })).columns!;
-  const [then, current] = await Promise.all([shape(at), now ? shape() : []]);
+    (
+      await queryInZone(`SELECT ${list} FROM ${time === undefined ? now!.sql : sql}${asOf(time)} LIMIT 0`, {
+        signal,
+        logged: null,
+      })
+    ).columns!;
+  async function underEarlierName(error: unknown) {
+    const isRenamable = now && !now.isView && (errno(error) === 1146 || errno(error) === 1049);
+    const earlier = isRenamable && (await earlierName(database, table, at, signal).catch(() => undefined));
+    if (!earlier) throw error;
+    sql = qualified(earlier.database, earlier.table!);
+    return shape(at);
+  }
+  const [then, current] = await Promise.all([shape(at).catch(underEarlierName), now ? shape() : []]);
   const unchanged = (column: ResultColumn) => current.some((each) => each.name === column.name && each.type === column.type);
   const columns = then.map(
     (column) =>
@@ -197,19 +223,19 @@ export async function tableAt(
     const existed = await shape(at, name(column.name)).catch((error) => (errno(error) === 1054 ? false : Promise.reject(error)));
     if (existed) columns.splice(position, 0, column);
   }
-  if (now && columns.length === now.columns.length && columns.every((each, index) => each === now.columns[index])) return now;
+  if (now?.sql === sql && columns.length === now.columns.length && columns.every((each, index) => each === now.columns[index]))
+    return now;
   const key = (now?.key ?? []).map((position) => columns.findIndex((each) => each.name === now!.columns[position].name));
   const dropped = {
     database,
     name: table,
-    sql,
     hasPrimaryKey: false,
     isView: false,
     wholeRows: true,
     indexes: [],
     foreignKeys: [],
   };
-  return { ...dropped, ...now, columns, key: key.includes(-1) ? [] : key };
+  return { ...dropped, ...now, sql, columns, key: key.includes(-1) ? [] : key };
 }
 
 const isCut = (table: Table, index: number) =>
@@ -318,6 +344,13 @@ export function unsuitable(column: Column, operator: Filter[1], value: string): 
   return column.kind === "float" && !operator.endsWith("NULL") ? t("Compare a FLOAT with =, < or >.") : undefined;
 }
 
+/** Return why a filter cannot apply to a table, as happens when its column has been renamed or given another type. */
+export function inapplicable(table: Table, [columnName, operator, value]: Filter): string | undefined {
+  const column = table.columns.find((each) => each.name === columnName);
+  if (!column) return t("The table has no such column.");
+  return operator.endsWith("NULL") ? undefined : unsuitable(column, operator, value);
+}
+
 export function filterCondition(table: Table, [columnName, operator, value]: Filter): string {
   const quoted = name(columnName);
   if (operator === "is NULL" || operator === "is not NULL") return `${quoted} ${operator.toUpperCase()}`;
@@ -329,6 +362,12 @@ export function filterCondition(table: Table, [columnName, operator, value]: Fil
   const subject = column ? readExpression(column) : quoted;
   if (operator === "contains" || operator === "starts with")
     return `${subject} LIKE ${pattern(operator === "contains" ? "%" : "", value, "%")}`;
+  // A date stands for its whole day.
+  if (column && /^(datetime|timestamp)/.test(column.type) && /^[1-9]\d{3}-\d+-\d+$/.test(value)) {
+    const [first, last] = [text(value), text(`${value} 23:59:59.999999`)];
+    if (operator === "=" || operator === "≠") return `${quoted} ${operator === "≠" ? "NOT " : ""}BETWEEN ${first} AND ${last}`;
+    if (operator === "≤" || operator === ">") return `${quoted} ${operator === "≤" ? "<=" : ">"} ${last}`;
+  }
   const sign = { "≠": "<>", "≤": "<=", "≥": ">=" }[operator as string] ?? operator;
   return `${quoted} ${sign} ${column ? comparand(column, value) : text(value)}`;
 }

@@ -1,16 +1,17 @@
 // The History screen: transactions, newest first, each with its changes.
-import { ChevronDown, ChevronRight, HardDrive, History, ShieldCheck, Undo2 } from "lucide-preact";
-import { useState } from "preact/hooks";
-import { database, lacks, listTables } from "../lib/catalog";
+import { ChevronDown, ChevronRight, GitFork, HardDrive, History, RotateCcw, ShieldCheck, Undo2 } from "lucide-preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { database, isSystem, lacks, listTables } from "../lib/catalog";
 import { useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
-import { revision } from "../lib/live";
+import { revision, schemaRevision } from "../lib/live";
 import { href, hrefWith, params, setParams, timeParam } from "../lib/route";
 import { parseTime, shortTime, zoneName } from "../lib/time";
 import { Diff, keyText } from "../ui/Diff";
 import { Await, Badge, bind, Button, Code, Empty, Field, Page, When } from "../ui/kit";
 import { type Commit, loadChanges, loadCommits, summary } from "./commits";
-import { previewUndo, prove } from "./undo";
+import { BringBack, droppedBy, droppedTables } from "./Dropped";
+import { preview, previewUndo, prove } from "./undo";
 import { Usage } from "./Usage";
 import { UtcNote } from "./UtcNote";
 
@@ -84,13 +85,65 @@ function Changes({ commit }: { commit: Commit }) {
   );
 }
 
+/** A time in the URL. The field keeps what is being typed, which passes through incomplete and absurd dates. */
+function TimeField({ label, name, extra }: { label: string; name: string; extra: number }) {
+  const ref = useRef<HTMLInputElement>(null);
+  const us = timeParam(params.value[name]);
+  const shown = us === undefined ? "" : shortTime(us).replace(" ", "T");
+  useLayoutEffect(() => void (document.activeElement !== ref.current && (ref.current!.value = shown)), [shown]);
+  function apply() {
+    const { value, validity } = ref.current!;
+    if (parseTime(value) > 0) setParams({ [name]: String(parseTime(value) + extra) }, true);
+    else if (!value && !validity.badInput) setParams({ [name]: undefined }, true);
+  }
+  return (
+    <Field label={`${label} (${zoneName()})`}>
+      <input ref={ref} type="datetime-local" step={1} max="9999-12-31T23:59:59" onChange={apply} />
+    </Field>
+  );
+}
+
+/** What can be done with the moment just before a commit. */
+function JustBefore({ commit }: { commit: Commit }) {
+  const at = commit.us - 1;
+  const first = commit.tables.find((each) => each.isTable && !each.isNew);
+  const dropped = droppedBy(commit);
+  const { database } = commit.tables[0];
+  return (
+    <div class="commit-body row small">
+      <span class="muted">
+        <code>{commit.id}</code> · {shortTime(commit.us)} {zoneName()}
+      </span>
+      {first && (
+        <a href={href("data", { db: first.database, table: first.table, at: String(at) })}>
+          {t("See {table} just before", { table: first.table! })}
+        </a>
+      )}
+      {dropped && <BringBack {...dropped} quiet />}
+      {!commit.statements.includes("DATABASE") && (
+        <>
+          <Button icon={RotateCcw} kind="quiet" onClick={() => preview({ kind: "restore", database, at })}>
+            {t("Restore {database} to just before", { database })}
+          </Button>
+          <Button icon={GitFork} kind="quiet" onClick={() => preview({ kind: "fork", database, at })}>
+            {t("Fork {database} from just before", { database })}
+          </Button>
+        </>
+      )}
+    </div>
+  );
+}
+
 export default function HistoryScreen() {
   const { table: tableName, user, open, usage } = params.value;
   const [since, until] = [timeParam(params.value.since), timeParam(params.value.until)];
   const db = database.value;
   const missing = lacks("history");
   const table = db !== undefined && tableName !== undefined ? ([db, tableName] as [string, string]) : undefined;
-  const tables = useLoad((signal) => listTables(db, signal), [db]);
+  const tables = useLoad((signal) => listTables(db, signal), [db], { refresh: schemaRevision.value });
+  const dropped = useLoad(async (signal) => (missing || db === undefined ? [] : droppedTables(db, signal)), [db], {
+    refresh: schemaRevision.value,
+  });
   const loaded = useLoad(
     async (signal) => (missing ? null : loadCommits({ table, user, since, until, limit: PAGE }, signal)),
     [db, tableName, user, since, until],
@@ -103,42 +156,46 @@ export default function HistoryScreen() {
       </Page>
     );
   }
-  const timeField = (label: string, name: string, us: number | undefined, extra: number) => (
-    <Field label={`${label} (${zoneName()})`}>
-      <input
-        type="datetime-local"
-        step={1}
-        value={us === undefined ? "" : shortTime(us).replace(" ", "T")}
-        onChange={(event) =>
-          setParams(
-            {
-              [name]: parseTime(event.currentTarget.value) > 0 ? String(parseTime(event.currentTarget.value) + extra) : undefined,
-            },
-            true,
-          )
-        }
-      />
-    </Field>
+  const present = new Set((tables.value ?? []).filter((each) => !each.isView).map((each) => each.name));
+  const listed = loaded.value?.commits.flatMap((commit) => commit.tables.filter((each) => each.isTable && each.database === db));
+  const former = new Set(
+    [...(dropped.value ?? []), ...(listed ?? []).map((each) => each.table!), ...(table?.slice(1) ?? [])].filter(
+      (each) => !present.has(each),
+    ),
   );
-  const names = new Set([
-    ...(tables.value ?? []).filter((each) => !each.isView).map((each) => each.name),
-    ...(table?.slice(1) ?? []),
-  ]);
-  const usageButton = (
-    <Button icon={HardDrive} aria-pressed={Boolean(usage)} onClick={() => setParams({ usage: usage ? undefined : "1" }, true)}>
-      {t("Disk space")}
-    </Button>
+  const actions = (
+    <>
+      {db !== undefined && !isSystem(db) && tables.value && (
+        <Button icon={GitFork} onClick={() => preview({ kind: "fork", database: db })}>
+          {t("Fork {name}", { name: db })}
+        </Button>
+      )}
+      <Button icon={HardDrive} aria-pressed={Boolean(usage)} onClick={() => setParams({ usage: usage ? undefined : "1" }, true)}>
+        {t("Disk space")}
+      </Button>
+    </>
   );
   return (
-    <Page title={t("History")} actions={usageButton}>
+    <Page title={t("History")} actions={actions}>
       {usage && <Usage />}
       <div class="fields">
         <Field label={t("Table")}>
           <select {...bind(tableName ?? "", (chosen) => setParams({ db, table: chosen || undefined }))}>
             <option value="">{t("All tables")}</option>
-            {[...names].map((each) => (
-              <option value={each}>{each}</option>
+            {[...present].map((each) => (
+              <option key={each} value={each}>
+                {each}
+              </option>
             ))}
+            {former.size > 0 && (
+              <optgroup label={t("Dropped or renamed")}>
+                {[...former].map((each) => (
+                  <option key={each} value={each}>
+                    {each}
+                  </option>
+                ))}
+              </optgroup>
+            )}
           </select>
         </Field>
         <Field label={t("User")}>
@@ -149,8 +206,8 @@ export default function HistoryScreen() {
             onChange={(event) => setParams({ user: event.currentTarget.value.trim() || undefined })}
           />
         </Field>
-        {timeField(t("From"), "since", since, 0)}
-        {timeField(t("Until"), "until", until, 999_999)}
+        <TimeField label={t("From")} name="since" extra={0} />
+        <TimeField label={t("Until")} name="until" extra={999_999} />
       </div>
       <Await from={loaded}>
         {(found) => (
@@ -168,45 +225,27 @@ export default function HistoryScreen() {
             <ul class="commits">
               {found!.commits.map((commit) => {
                 const isOpen = open === commit.id;
-                const first = commit.tables[0];
                 return (
                   <li key={commit.id}>
                     <div class="commit row">
                       <button aria-expanded={isOpen} onClick={() => setParams({ open: isOpen ? undefined : commit.id }, true)}>
                         {isOpen ? <ChevronDown aria-hidden /> : <ChevronRight aria-hidden />}
                         <span class="grow">
-                          {summary(commit)} {commit.ddl && <Badge>DDL</Badge>}
+                          {summary(commit)} {!commit.ddl && commit.statements && <Badge>{commit.statements}</Badge>}
                         </span>
                         <span class="muted">{commit.user}</span>
                         <span class="muted">
                           <When us={commit.us} />
                         </span>
                       </button>
-                      <Button
-                        icon={Undo2}
-                        kind="quiet"
-                        disabled={commit.ddl}
-                        title={commit.ddl ? t("Undo cannot revert a change of a table's definition.") : undefined}
-                        onClick={() => previewUndo({ transaction: commit.id })}
-                      >
+                      <Button icon={Undo2} kind="quiet" onClick={() => previewUndo(commit.id, commit.statements)}>
                         {t("Undo")}
                       </Button>
                     </div>
                     {isOpen && (
                       <>
-                        <p class="commit-body muted small">
-                          <code>{commit.id}</code> · {shortTime(commit.us)} {zoneName()}
-                          {first && (
-                            <>
-                              {" "}
-                              ·{" "}
-                              <a href={href("data", { db: first.database, table: first.table, at: String(commit.us - 1) })}>
-                                {t("See {table} just before", first)}
-                              </a>
-                            </>
-                          )}
-                        </p>
-                        <Changes commit={commit} />
+                        <JustBefore commit={commit} />
+                        {commit.tables.some((each) => each.isTable) && <Changes commit={commit} />}
                       </>
                     )}
                   </li>

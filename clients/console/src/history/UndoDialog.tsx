@@ -1,92 +1,152 @@
-// The preview of an undo. Applying it passes the preview's digest, so the server refuses if the data has moved since.
-import { errno, queryInZone, type Result, shownInZone } from "../lib/api";
+// The preview of an undo or a fork. Applying it passes the preview's digest, so the server refuses if the data has moved since.
+import { useEffect, useState } from "preact/hooks";
+import { errno, queryInZone } from "../lib/api";
 import { outcomeText, useAction, useLoad } from "../lib/hooks";
-import { t, tn } from "../lib/i18n";
-import { parseRow } from "../lib/json";
-import { setParams } from "../lib/route";
+import { count, t, tn } from "../lib/i18n";
+import { changed } from "../lib/live";
+import { go, href, route, setParams } from "../lib/route";
 import { writing } from "../lib/session";
 import { text } from "../lib/sql";
-import { exactTime, shortTime } from "../lib/time";
-import { Diff, keyText } from "../ui/Diff";
-import { Await, Badge, Button, Code, Dialog, Notice, Problem } from "../ui/kit";
+import { shortTime } from "../lib/time";
+import { Diff } from "../ui/Diff";
+import { Await, Badge, bind, Button, Code, Dialog, Field, Listing, Notice, Problem } from "../ui/kit";
+import { type Choices, markedLines, type Preview, readPreview, statementOf } from "./flashback";
 import { offerUndo, undoing, type UndoTarget } from "./undo";
 import { UtcNote } from "./UtcNote";
 
 const SHOWN_MAX = 100;
+/** A dry run can be expensive, so it waits for a pause in typing. */
+const TYPING_MS = 500;
 
-const flashback = (target: UndoTarget) =>
-  "transaction" in target
-    ? `FLASHBACK TRANSACTION ${text(target.transaction)}`
-    : `FLASHBACK TABLE ${target.table} TO TIMESTAMP '${exactTime(target.at)}'`;
-
-function readPreview({ columns, rows }: Result) {
-  const named = rows.map((row) => Object.fromEntries(columns!.map((column, index) => [column.name, row[index]])));
-  const of = (kind: string) => named.filter((each) => each.kind === kind);
-  const title = (each: (typeof named)[0]) => `${each.table} · ${keyText(parseRow(each.key))}`;
-  return {
-    rows: Number(of("total")[0].rows),
-    inserts: Number(of("total")[0].inserts),
-    updates: Number(of("total")[0].updates),
-    deletes: Number(of("total")[0].deletes),
-    digest: of("total")[0].digest,
-    tables: of("table").length,
-    conflicts: of("conflict").map((each) => ({
-      title: title(each),
-      before: parseRow(each.expected),
-      after: parseRow(each.current),
-    })),
-    changes: of("change")
-      .sort((a, b) => Number(b.op === "DELETE") - Number(a.op === "DELETE"))
-      .map((each) => ({ title: title(each), before: parseRow(each.current), after: parseRow(each.restored) })),
-  };
+function headline({ rows, deletes, tables, definitions }: Preview, isFork: boolean): string {
+  const [restored, gone] = [rows - deletes, deletes].map((n) => tn(n, "{n} row", "{n} rows"));
+  const values = { rows: restored, gone, tables: tn(tables.length, "{n} table", "{n} tables") };
+  if (!rows && definitions.length) return tn(definitions.length, "Changes {n} definition", "Changes {n} definitions");
+  if (isFork) return t("Copies {rows} in {tables}", values);
+  if (!deletes) return rows ? t("Puts back {rows} in {tables}", values) : t("There is nothing to put back.");
+  return rows > deletes ? t("Puts back {rows} and deletes {gone} in {tables}", values) : t("Deletes {gone} in {tables}", values);
 }
 
-function headline(restored: number, deleted: number, tableCount: number): string {
-  const [rows, gone] = [restored, deleted].map((n) => tn(n, "{n} row", "{n} rows"));
-  const values = { rows, gone, tables: tn(tableCount, "{n} table", "{n} tables") };
-  if (!deleted) return restored ? t("Puts back {rows} in {tables}", values) : t("There is nothing to put back.");
-  return restored ? t("Puts back {rows} and deletes {gone} in {tables}", values) : t("Deletes {gone} in {tables}", values);
+function titleOf(target: UndoTarget): string {
+  if (target.kind === "transaction")
+    return [t("Undo transaction {id}", { id: target.transaction }), target.statements].filter(Boolean).join(" · ");
+  const values = {
+    name: ("table" in target && target.table) || target.database,
+    time: "at" in target && target.at ? shortTime(target.at) : "",
+  };
+  if (target.kind === "fork") return target.at ? t("Fork {name} as of {time}", values) : t("Fork {name}", values);
+  return target.kind === "dropped" ? t("Bring back {name}", values) : t("Restore {name} to {time}", values);
+}
+
+function report({ rows, deletes, definitions }: Preview): string {
+  return [
+    rows > deletes && tn(rows - deletes, "Put back {n} row.", "Put back {n} rows."),
+    deletes && tn(deletes, "Deleted {n} row.", "Deleted {n} rows."),
+    definitions.length && tn(definitions.length, "Changed {n} definition.", "Changed {n} definitions."),
+  ]
+    .filter(Boolean)
+    .join(" ");
+}
+
+function Definitions({ definitions }: Pick<Preview, "definitions">) {
+  const lines = (Mark: "ins" | "del", sql: string, other?: string | null) => (
+    <div class="code">
+      <pre tabIndex={0}>{markedLines(sql, other).map(([line, differs]) => [differs ? <Mark>{line}</Mark> : line, "\n"])}</pre>
+    </div>
+  );
+  return (
+    <div class="stack definitions">
+      {definitions.slice(0, SHOWN_MAX).map(({ name, type, current, restored }) => (
+        <details open={definitions.length <= 3}>
+          <summary>
+            <Badge kind={!restored ? "wrong" : !current ? "good" : "action"}>
+              {!restored ? t("will be dropped") : !current ? t("will be created") : t("will be replaced")}
+            </Badge>{" "}
+            <code>{`${type} ${name}`}</code>
+          </summary>
+          {current && [<h3>{t("Now")}</h3>, lines("del", current, restored)]}
+          {restored && [<h3>{t("Afterwards")}</h3>, lines("ins", restored, current)]}
+        </details>
+      ))}
+      {definitions.length > SHOWN_MAX && <p class="muted">{t("{n} more", { n: definitions.length - SHOWN_MAX })}</p>}
+    </div>
+  );
+}
+
+function Effects({ found, isFork }: { found: Preview; isFork: boolean }) {
+  const { rows, inserts, updates, deletes, tables, definitions, changes } = found;
+  return (
+    <>
+      <p class="headline">{headline(found, isFork)}</p>
+      {rows > 0 && (
+        <div class="row">
+          <Badge>{t("{n} inserted", { n: inserts })}</Badge>
+          <Badge>{t("{n} changed", { n: updates })}</Badge>
+          <Badge kind={deletes ? "wrong" : undefined}>{t("{n} deleted", { n: deletes })}</Badge>
+        </div>
+      )}
+      {tables.length > 1 && (
+        <Listing
+          label={t("Tables")}
+          head={[t("Table"), `>${t("Inserted")}`, `>${t("Changed")}`, `>${t("Deleted")}`]}
+          rows={tables.map((each) => [<code>{each.name}</code>, ...[each.inserts, each.updates, each.deletes].map(count)])}
+        />
+      )}
+      {definitions.length > 0 && <Definitions definitions={definitions} />}
+      {changes.length > 0 && <Diff changes={changes} />}
+      {changes.length > 0 && rows > changes.length && <p class="muted">{t("{n} more", { n: rows - changes.length })}</p>}
+    </>
+  );
 }
 
 export default function UndoDialog({ target }: { target: UndoTarget }) {
-  const sql = flashback(target);
+  const isFork = target.kind === "fork";
+  const [typed, setTyped] = useState(isFork ? `${target.database}_fork` : "");
+  const [choices, setChoices] = useState<Choices>({ onConflict: "", newName: typed });
+  useEffect(() => {
+    const timer = setTimeout(() => setChoices((old) => ({ ...old, newName: typed })), TYPING_MS);
+    return () => clearTimeout(timer);
+  }, [typed]);
+  const sql = statementOf(target, choices);
   const dryRun = `${sql} DRY RUN LIMIT ${SHOWN_MAX}`;
   const preview = useLoad(async (signal) => readPreview(await queryInZone(dryRun, { signal })), [sql]);
+  const found = preview.value;
   const action = useAction();
-  const close = () => (undoing.value = null);
-  const guarded = `${sql} EXPECT ${text(preview.value?.digest ?? "")}`;
+  const close = () => void (undoing.value === target && (undoing.value = null));
+  const guarded = `${sql} EXPECT ${text(found?.digest ?? "")}`;
+
+  function showResult() {
+    const { newName } = choices;
+    if (target.kind === "restore" && route.value.screen === "data") setParams({ at: undefined, to: undefined });
+    else if (target.kind === "dropped" && target.table) go(href("data", { db: target.database, table: newName || target.table }));
+    else if (target.kind === "dropped" || isFork) go(href("data", { db: newName || target.database }));
+  }
 
   async function apply(cancelled: AbortSignal) {
     try {
-      const { last_commit } = await writing(cancelled, (session) => session.run(guarded, { logged: shownInZone(guarded) }));
-      const { rows, deletes } = preview.value!;
-      const parts = [
-        rows > deletes && tn(rows - deletes, "Put back {n} row.", "Put back {n} rows."),
-        deletes && tn(deletes, "Deleted {n} row.", "Deleted {n} rows."),
-      ];
-      offerUndo(outcomeText(parts.filter(Boolean).join(" "), cancelled), last_commit);
+      const { last_commit } = await writing(cancelled, (session) => session.run(guarded));
+      offerUndo(outcomeText(isFork ? t("Created {name}.", { name: choices.newName }) : report(found!), cancelled), last_commit);
     } catch (error) {
       if (errno(error) !== 1020) throw error;
       preview.reload();
       throw new Error(t("The data has changed since the preview, so nothing was written. This is the new preview."));
     }
-    if ("table" in target) setParams({ at: undefined, to: undefined });
+    if (found!.definitions.length) changed(true);
+    if (undoing.value === target) showResult();
     close();
   }
 
-  const possible = preview.value && preview.value.rows > 0 && !preview.value.conflicts.length;
+  const possible = !!found?.digest && found.rows + found.definitions.length > 0;
+  const verbs = { transaction: t("Apply undo"), restore: t("Apply undo"), dropped: t("Bring back"), fork: t("Fork") };
   const actions = (
-    <Button type="submit" kind="primary" disabled={!possible || preview.loading || action.busy}>
-      {action.busy ? t("Committing…") : t("Apply undo")}
+    <Button type="submit" kind="primary" disabled={!possible || preview.loading || typed !== choices.newName || action.busy}>
+      {action.busy ? t("Committing…") : verbs[target.kind]}
     </Button>
   );
-  const title =
-    "transaction" in target
-      ? t("Undo transaction {id}", { id: target.transaction })
-      : t("Restore the table to {time}", { time: shortTime(target.at) });
+  const isUndone = errno(preview.error) === 1020 && preview.error!.message.includes("already been undone");
   return (
     <Dialog
-      title={title}
+      title={titleOf(target)}
       close={close}
       submit={() => action.run(apply)}
       action={action}
@@ -95,38 +155,57 @@ export default function UndoDialog({ target }: { target: UndoTarget }) {
       wide
     >
       <Problem error={action.error} />
-      {"table" in target && target.isFiltered && (
+      {target.kind === "restore" && target.isFiltered && (
         <Notice kind="warning">{t("The filters do not apply here: this restores the whole table.")}</Notice>
       )}
+      {(isFork || target.kind === "dropped") && (
+        <Field label={isFork ? t("Name of the copy") : t("Another name (optional)")}>
+          <input required={isFork} disabled={action.busy} {...bind(typed, setTyped)} />
+        </Field>
+      )}
+      {!!found?.conflictCount && (
+        <Notice kind={choices.onConflict ? "warning" : "wrong"}>
+          {tn(
+            found.conflictCount,
+            "{n} row conflicts: a later commit changed the same values.",
+            "{n} rows conflict: later commits changed the same values.",
+          )}
+        </Notice>
+      )}
+      {target.kind === "transaction" && !!(found?.conflictCount || choices.onConflict) && (
+        <Field label={t("Where they conflict")}>
+          <select
+            disabled={action.busy}
+            {...bind(choices.onConflict, (chosen) => setChoices({ ...choices, onConflict: chosen as Choices["onConflict"] }))}
+          >
+            <option value="">{t("Choose…")}</option>
+            <option value="SKIP">{t("Keep the later values")}</option>
+            <option value="OVERWRITE">{t("Overwrite the later values")}</option>
+          </select>
+        </Field>
+      )}
       <UtcNote />
-      <Await from={preview}>
-        {({ rows, inserts, updates, deletes, tables, conflicts, changes }) =>
-          conflicts.length ? (
+      {isUndone ? (
+        <Notice>{t("This transaction has already been undone.")}</Notice>
+      ) : (
+        <Await from={preview}>
+          {(shown) => (
             <>
-              <Notice kind="wrong">
-                {t(
-                  "These rows have changed since the transaction, so it cannot be undone. Undo the later changes first, or restore single rows.",
-                )}
-              </Notice>
-              <Diff changes={conflicts} />
-            </>
-          ) : (
-            <>
-              <p class="headline">{headline(rows - deletes, deletes, tables)}</p>
-              {rows > 0 && (
-                <div class="row">
-                  <Badge>{t("{n} inserted", { n: inserts })}</Badge>
-                  <Badge>{t("{n} changed", { n: updates })}</Badge>
-                  <Badge kind={deletes ? "wrong" : undefined}>{t("{n} deleted", { n: deletes })}</Badge>
-                </div>
+              {!!shown.digest && <Effects found={shown} isFork={isFork} />}
+              {shown.conflicts.length > 0 && (
+                <details open={!shown.digest} class="conflicts">
+                  <summary>{t("The later changes")}</summary>
+                  <Diff changes={shown.conflicts} />
+                  {shown.conflictCount > shown.conflicts.length && (
+                    <p class="muted">{t("{n} more", { n: shown.conflictCount - shown.conflicts.length })}</p>
+                  )}
+                </details>
               )}
-              <Code sql={shownInZone(rows ? guarded : dryRun)} />
-              {rows > 0 && <Diff changes={changes} />}
-              {rows > changes.length && <p class="muted">{t("{n} more", { n: rows - changes.length })}</p>}
             </>
-          )
-        }
-      </Await>
+          )}
+        </Await>
+      )}
+      <Code sql={possible ? guarded : dryRun} />
     </Dialog>
   );
 }

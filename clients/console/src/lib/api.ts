@@ -72,6 +72,8 @@ export const written = <T>(sent: Promise<T>) =>
   sent.catch((error) => Promise.reject(isLost(error) ? new OutcomeUnknown() : error));
 
 export const me = signal<Me | null>(null);
+/** Why the login form is shown. */
+export const loginProblem = signal<Error | undefined>(undefined);
 
 export async function request<T>(method: string, path: string, body?: object, signal?: AbortSignal): Promise<T> {
   const isFile = body instanceof Blob;
@@ -96,8 +98,14 @@ export async function request<T>(method: string, path: string, body?: object, si
 }
 
 export async function refreshLogin() {
+  const before = me.peek();
   const found = await request<Me>("GET", "me").catch(() => null);
-  if (found && found.csrf !== me.peek()?.csrf) me.value = found;
+  if (!found || found.csrf === me.peek()?.csrf || me.peek() !== before) return;
+  if (!found.account)
+    loginProblem.value = new Error(
+      t("Your login has ended, through a logout, a restart, a long pause or a change to the account."),
+    );
+  me.value = found;
 }
 
 export interface Logged {

@@ -1,7 +1,7 @@
 // The tab's one event stream, and the state that it keeps current.
 import { signal } from "@preact/signals";
 import { ApiError, me, refreshLogin, request, send } from "./api";
-import { t } from "./i18n";
+import { language, sentence, t } from "./i18n";
 
 export interface Sample {
   time: number;
@@ -29,6 +29,12 @@ export interface Health {
   status: "ok" | "degraded" | "unavailable";
   reason: string;
 }
+/** Return a sentence on a bad state. The server's reason is in English, so other languages get the state before it. */
+export function healthText({ status, reason }: Health): string {
+  const state = status === "degraded" ? t("The database works, but a part of it has failed.") : t("The database is unavailable.");
+  return language.value === "en" ? sentence(reason) : `${state} (${reason})`;
+}
+
 export interface Topology {
   kind: "embedded" | "cluster";
   health: Health;

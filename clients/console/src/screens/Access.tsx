@@ -1,5 +1,5 @@
 // The Access screen: accounts and roles with their privileges, row policies, API tokens and the audit trail.
-import { Check, Lock, Minus, Plus, Trash2, User, Users } from "lucide-preact";
+import { Check, KeyRound, Lock, Minus, Plus, Trash2, User, Users, X } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { errno, me, type Named, query, records, request, written } from "../lib/api";
 import { database, listTables } from "../lib/catalog";
@@ -7,7 +7,7 @@ import { outcomeText, useAction, useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { revision } from "../lib/live";
 import { href, hrefWith, params, setParams } from "../lib/route";
-import { name, pattern, qualified, quoted } from "../lib/sql";
+import { name, pattern, qualified, quoted, shellWord, where } from "../lib/sql";
 import { parseUtc, shortTime } from "../lib/time";
 import {
   Await,
@@ -31,6 +31,7 @@ import { databaseGrants, type Grant, grantsBehind, parseGrant, withoutPassword }
 
 const PRIVILEGES = ["SELECT", "INSERT", "UPDATE", "DELETE", "CREATE", "ALTER", "DROP", "INDEX", "DECRYPT"];
 const TABLES_MAX = 200;
+const AUDIT_PAGE = 200;
 type Closing = { close(): void };
 
 interface Account {
@@ -57,14 +58,23 @@ async function loadAccounts(signal: AbortSignal): Promise<Account[]> {
     .sort((a, b) => Number(a.isRole) - Number(b.isRole));
 }
 
-/** Return the lines of SHOW GRANTS for an account, and the grants that reach it through its roles and PUBLIC. */
+/** Return the lines of SHOW GRANTS for an account, and the grants that reach it through PUBLIC and the roles that are active after a login. */
 async function loadGrants(account: Account, signal: AbortSignal) {
   const show = async (grantee: string) =>
     (await query(`SHOW GRANTS FOR ${grantee}`, { signal })).rows.map((row) => withoutPassword(row[0]!));
   const lines = await show(account.sql);
-  const roles = lines.flatMap((line) => /^GRANT (`(?:[^`]|``)*`) TO /.exec(line)?.[1] ?? []);
-  const inherited = await Promise.all([...roles, "PUBLIC"].map((role) => show(role).catch(() => [])));
-  return { lines, grants: [...new Set([...lines, ...inherited.flat()])].flatMap((line) => parseGrant(line) ?? []) };
+  const roles = lines
+    .flatMap((line) => /^GRANT (`(?:[^`]|``)*`) TO /.exec(line)?.[1] ?? [])
+    .filter((role) => lines.some((line) => line.startsWith(`GRANT ${role} TO ${account.sql}`)));
+  const [defaultRole] = lines.flatMap((line) => /^SET DEFAULT ROLE (`(?:[^`]|``)*`) FOR /.exec(line)?.[1] ?? []);
+  const active = roles.filter((role) => account.isRole || role === defaultRole);
+  const inherited = await Promise.all([...active, "PUBLIC"].map((role) => show(role).catch(() => [])));
+  return {
+    lines,
+    roles,
+    defaultRole,
+    grants: [...new Set([...lines, ...inherited.flat()])].flatMap((line) => parseGrant(line) ?? []),
+  };
 }
 
 interface MatrixCell {
@@ -98,9 +108,6 @@ function PrivilegeDialog({
       {behind.map((grant) => (
         <Code sql={grant.sql} />
       ))}
-      {behind.some((grant) => grant.grantee !== account.sql && grant.grantee !== "PUBLIC") && !account.isRole && (
-        <p class="muted">{t("A role's privileges apply while the role is active.")}</p>
-      )}
     </>
   );
   if (!direct && behind.some((grant) => !grant.privileges.get(privilege)))
@@ -133,9 +140,15 @@ function Privileges({ account, roles }: { account: Account; roles: Account[] }) 
   const loaded = useLoad((signal) => loadGrants(account, signal), [account.sql], { refresh: revision.value });
   const tables = useLoad((signal) => listTables(db, signal), [db]).value?.map((each) => each.name) ?? [];
   const [cell, setCell] = useState<MatrixCell>();
-  const [dialog, setDialog] = useState<"drop" | "lock" | "role">();
+  const [dialog, setDialog] = useState<"drop" | "lock" | "role" | "password">();
+  const [change, setChange] = useState<{ title: string; sql: string[] }>();
+  const [password, setPassword] = useState("");
+  const [atLogin, setAtLogin] = useState<boolean>();
   const [role, setRole] = useState("");
-  const close = () => (setDialog(undefined), setCell(undefined));
+  const close = () => (setDialog(undefined), setCell(undefined), setChange(undefined), setPassword(""), setAtLogin(undefined));
+  const activate = (role: string) => `SET DEFAULT ROLE ${role} FOR ${account.sql}`;
+  const isDefault = !account.isRole && (atLogin ?? !loaded.value?.defaultRole);
+  const setting = (secret: string) => `ALTER USER ${account.sql} IDENTIFIED BY ${secret}`;
   const others = roles.filter((each) => each !== account && each.sql !== "PUBLIC");
 
   function mark(grants: Grant[], privilege: string, table?: string) {
@@ -163,6 +176,11 @@ function Privileges({ account, roles }: { account: Account; roles: Account[] }) 
         </Button>
       )}
       {!account.isRole && account.label !== me.value!.account && (
+        <Button icon={KeyRound} onClick={() => setDialog("password")}>
+          {t("Set password")}
+        </Button>
+      )}
+      {!account.isRole && account.label !== me.value!.account && (
         <Button icon={Lock} onClick={() => setDialog("lock")}>
           {lock}
         </Button>
@@ -177,8 +195,36 @@ function Privileges({ account, roles }: { account: Account; roles: Account[] }) 
   return (
     <Card title={account.label} actions={actions}>
       <Await from={loaded}>
-        {({ lines, grants }) => (
+        {({ lines, roles: granted, defaultRole, grants }) => (
           <>
+            {granted.map((each) => (
+              <div class="row" role="group" aria-label={each}>
+                <Users aria-hidden />
+                <code>{each}</code>
+                {account.isRole ? null : each === defaultRole ? (
+                  <Badge kind="good">{t("active at login")}</Badge>
+                ) : (
+                  <>
+                    <span class="muted">{t("applies only after SET ROLE")}</span>
+                    <Button kind="quiet" onClick={() => setChange({ title: t("Activate at login"), sql: [activate(each)] })}>
+                      {t("Activate at login")}
+                    </Button>
+                  </>
+                )}
+                <Button
+                  icon={X}
+                  kind="quiet"
+                  onClick={() =>
+                    setChange({
+                      title: t("Remove the role"),
+                      sql: [`REVOKE ${each} FROM ${account.sql}`, ...(each === defaultRole ? [activate("NONE")] : [])],
+                    })
+                  }
+                >
+                  {t("Remove the role")}
+                </Button>
+              </div>
+            ))}
             {db !== undefined && (
               <Listing
                 label={t("Privileges")}
@@ -196,6 +242,20 @@ function Privileges({ account, roles }: { account: Account; roles: Account[] }) 
         )}
       </Await>
       {cell && <PrivilegeDialog account={account} db={db!} cell={cell} close={close} />}
+      {change && <RunDialog {...change} verb={t("Apply")} close={close} />}
+      {dialog === "password" && (
+        <RunDialog
+          title={t("Set password")}
+          sql={password ? setting(quoted(password)) : undefined}
+          shown={setting("<secret>")}
+          verb={t("Apply")}
+          close={close}
+        >
+          <Field label={t("New password")}>
+            <input type="password" autocomplete="new-password" {...bind(password, setPassword)} />
+          </Field>
+        </RunDialog>
+      )}
       {dialog === "drop" && (
         <RunDialog
           title={t("Drop {name}", { name: account.label })}
@@ -216,7 +276,7 @@ function Privileges({ account, roles }: { account: Account; roles: Account[] }) 
       {dialog === "role" && (
         <RunDialog
           title={t("Grant a role")}
-          sql={`GRANT ${role || others[0].sql} TO ${account.sql}`}
+          sql={[`GRANT ${role || others[0].sql} TO ${account.sql}`, ...(isDefault ? [activate(role || others[0].sql)] : [])]}
           verb={t("Grant")}
           close={close}
         >
@@ -227,7 +287,11 @@ function Privileges({ account, roles }: { account: Account; roles: Account[] }) 
               ))}
             </select>
           </Field>
-          <p class="muted">{t("A role's privileges apply while the role is active.")}</p>
+          {!account.isRole && (
+            <Checkbox checked={isDefault} set={setAtLogin}>
+              {t("Activate it at login. An account has one such role.")}
+            </Checkbox>
+          )}
         </RunDialog>
       )}
     </Card>
@@ -346,12 +410,34 @@ function Policies() {
 
 type Token = Record<"id" | "name" | "scope" | "account" | "created" | "expires", string>;
 
+const TOKEN_DAYS_MAX = 366;
+
+/** Return a command that uses a token. A console for another server does not accept that server's tokens itself. */
+function curlCommand(token: string, { https_port: port, ssl_cert: certificate }: Named): string {
+  const { deployment, mysql } = me.value!;
+  const host = (mysql?.host ?? "localhost").replace(/^.*:.*$/, "[$&]");
+  const url =
+    deployment === "remote"
+      ? `https://${host}:${Number(port) || "HTTPS_PORT"}/api/query`
+      : new URL("api/query", location.href).href;
+  const isSelfSigned = url.startsWith("https:") && certificate?.endsWith("server-cert.pem");
+  return [
+    `curl ${isSelfSigned ? `--cacert ${shellWord(certificate)} ` : ""}${shellWord(url)}`,
+    `-H ${shellWord(`Authorization: Bearer ${token}`)}`,
+    `--json '{"sql": "SELECT NOW()"}'`,
+  ].join(" \\\n  ");
+}
+
 function NewToken({ close }: Closing) {
   const [label, setLabel] = useState("");
   const [scope, setScope] = useState("read");
   const [days, setDays] = useState("30");
   const [secret, setSecret] = useState<string>();
   const action = useAction();
+  const server = useLoad(async (signal) => {
+    const { rows } = await query("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('https_port', 'ssl_cert')", { signal });
+    return Object.fromEntries(rows) as Named;
+  }, []);
   const seconds = Number(days) * 86_400;
   const create = async () =>
     setSecret((await written(request<{ token: string }>("POST", "tokens", { name: label, scope, expires_in_s: seconds }))).token);
@@ -359,10 +445,11 @@ function NewToken({ close }: Closing) {
     return (
       <Dialog key="made" title={label} close={close}>
         <Notice kind="warning">{t("Copy the token now. It is shown only once.")}</Notice>
-        <Code text={secret} />
-        <Code
-          text={`curl ${new URL("api/query", location.href)} \\\n  -H "Authorization: Bearer $TOKEN" \\\n  --json '{"sql": "SELECT NOW()"}'`}
-        />
+        {/* The focus must not be on Close, where a second Enter would lose the token. */}
+        <div data-focus tabIndex={-1}>
+          <Code text={secret} />
+        </div>
+        <Await from={server}>{(variables) => <Code text={curlCommand(secret, variables)} />}</Await>
       </Dialog>
     );
   }
@@ -380,7 +467,7 @@ function NewToken({ close }: Closing) {
     >
       <div class="fields">
         <Field label={t("Name")}>
-          <input required {...bind(label, setLabel)} />
+          <input required maxLength={64} {...bind(label, setLabel)} />
         </Field>
         <Field label={t("Scope")}>
           <select {...bind(scope, setScope)}>
@@ -389,7 +476,7 @@ function NewToken({ close }: Closing) {
           </select>
         </Field>
         <Field label={t("Days until it expires")}>
-          <input type="number" required min={1} {...bind(days, setDays)} />
+          <input type="number" required min={1} max={TOKEN_DAYS_MAX} {...bind(days, setDays)} />
         </Field>
       </div>
       <Code sql={`CALL fauna.create_token(${quoted(label)}, '${scope}', ${seconds})`} />
@@ -460,9 +547,12 @@ function Tokens() {
 }
 
 function Audit() {
-  const { find = "" } = params.value;
-  const condition = find && ` WHERE CONCAT_WS(' ', user, event, object, statement, outcome) LIKE ${pattern("%", find, "%")}`;
-  const sql = `SELECT * FROM fauna.audit${condition} ORDER BY id DESC LIMIT 200`;
+  const { find, before } = params.value;
+  const conditions = [
+    ...(find ? [`CONCAT_WS(' ', user, event, object, statement, outcome) LIKE ${pattern("%", find, "%")}`] : []),
+    ...(/^\d+$/.test(before ?? "") ? [`id < ${before}`] : []),
+  ];
+  const sql = `SELECT * FROM fauna.audit${where(conditions)} ORDER BY id DESC LIMIT ${AUDIT_PAGE + 1}`;
   const loaded = useLoad((signal) => records(sql, { signal }), [sql]);
   const logging = useLoad((signal) => records("SHOW GLOBAL VARIABLES LIKE 'server_audit_logging'", { signal }), [], {
     refresh: revision.value,
@@ -475,7 +565,7 @@ function Audit() {
         aria-label={t("Search the audit trail")}
         placeholder={t("Search")}
         defaultValue={find}
-        onChange={(event) => setParams({ find: event.currentTarget.value || undefined })}
+        onChange={(event) => setParams({ find: event.currentTarget.value || undefined, before: undefined })}
       />
       <Button onClick={loaded.reload}>{t("Refresh")}</Button>
     </>
@@ -496,7 +586,7 @@ function Audit() {
             label={t("Audit trail")}
             empty={t("No record matches.")}
             head={[t("Time"), t("User"), t("Event"), t("Statement"), t("Outcome"), `>${t("Count")}`]}
-            rows={found.map((each) => [
+            rows={found.slice(0, AUDIT_PAGE).map((each) => [
               <span class="nowrap">{shortTime(parseUtc(each.time))}</span>,
               `${each.user}@${each.host}`,
               each.event,
@@ -509,6 +599,18 @@ function Audit() {
           />
         )}
       </Await>
+      <div class="row">
+        {before && (
+          <a class="button" href={hrefWith({ before: undefined })}>
+            {t("Newest")}
+          </a>
+        )}
+        {loaded.value?.[AUDIT_PAGE] && (
+          <a class="button" href={hrefWith({ before: loaded.value[AUDIT_PAGE - 1].id })}>
+            {t("Older")}
+          </a>
+        )}
+      </div>
       <Code sql={sql} />
       {enabling && (
         <RunDialog

@@ -13,8 +13,8 @@ import { RunDialog } from "../ui/RunDialog";
 
 const PROCESSES =
   "SELECT ID, USER, HOST, DB, COMMAND, TIME, STATE, LEFT(INFO, 500) AS INFO FROM information_schema.PROCESSLIST WHERE ID <> CONNECTION_ID() ORDER BY ID";
-const TRANSACTIONS = "SELECT trx_id, trx_mysql_thread_id FROM information_schema.INNODB_TRX";
-const WAITS = "SELECT requesting_trx_id, blocking_trx_id FROM information_schema.INNODB_LOCK_WAITS";
+const TRANSACTIONS = "SELECT trx_mysql_thread_id FROM information_schema.INNODB_TRX";
+const WAITS = "CALL fauna.lock_waits()";
 const STATEMENTS = "SELECT * FROM fauna.statements ORDER BY total_ms DESC LIMIT 30";
 const SESSIONS_MAX = 200;
 
@@ -27,14 +27,13 @@ interface Line {
 
 /** Order sessions so that each follows the one that it waits for, and the blockers come first. */
 export function blockingTree(processes: Named[], transactions: Named[], waits: Named[]): Line[] {
-  const owner = new Map(transactions.map((each) => [each.trx_id, each.trx_mysql_thread_id]));
-  const edges = waits.map((each) => [owner.get(each.blocking_trx_id), owner.get(each.requesting_trx_id)]);
+  const edges = waits.map((each) => [each.blocking, each.waiting]);
   const waitersOf = (id: string) =>
     processes.filter((each) => edges.some(([blocker, waiter]) => blocker === id && waiter === each.ID));
   const [blockers, waiting, open] = [
     new Set(edges.map((edge) => edge[0])),
     new Set(edges.map((edge) => edge[1])),
-    new Set(owner.values()),
+    new Set(transactions.map((each) => each.trx_mysql_thread_id)),
   ];
   const lines = new Map<string, Line>();
   function visit(process: Named, depth: number) {
@@ -88,6 +87,7 @@ function Sessions() {
               label={t("Sessions")}
               empty={t("No other session is connected.")}
               head={[t("Session"), t("User"), t("Database"), t("State"), `>${t("Time")}`, t("Statement"), ""]}
+              keys={lines.map((line) => line.process.ID)}
               rows={lines.slice(0, SESSIONS_MAX).map((line) => [
                 <span class="row mono nowrap" style={{ paddingLeft: `${Math.min(6, Math.max(0, line.depth - 1)) * 20}px` }}>
                   {line.depth > 0 && <CornerDownRight aria-hidden />}

@@ -1,6 +1,6 @@
 // The Backups screen: the span that can be restored, and the command that restores a moment.
 import { Archive } from "lucide-preact";
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import { loadCommits } from "../history/commits";
 import { errno, me, type Named, records } from "../lib/api";
 import { periodOf, restoreCommand } from "../lib/backups";
@@ -67,6 +67,8 @@ function Restorable({ directory, status }: { directory: string; status: string }
         const chosen = timeParam(params.value.time) ?? last;
         const possible = periods.some(({ since, until }) => since <= chosen && chosen <= until);
         const choose = (us: number) => us > 0 && setParams({ time: String(us) }, true);
+        // The field has whole seconds, and a period may begin within the one that is displayed for it.
+        const chooseSecond = (us: number) => choose(periods.find(({ since }) => us <= since && since < us + 1e6)?.since ?? us);
         const share = (us: number) => `${(100 * us) / (end - first || 1)}%`;
         return (
           <>
@@ -113,7 +115,7 @@ function Restorable({ directory, status }: { directory: string; status: string }
                   <input
                     type="datetime-local"
                     step={1}
-                    {...bind(shortTime(chosen).replace(" ", "T"), (typed) => choose(parseTime(typed)))}
+                    {...bind(shortTime(chosen).replace(" ", "T"), (typed) => chooseSecond(parseTime(typed)))}
                   />
                 </Field>
               </div>
@@ -144,6 +146,7 @@ export default function Backups() {
   );
   const [starting, setStarting] = useState(false);
   const [typed, setTyped] = useState<string>();
+  useLayoutEffect(() => setTyped(undefined), [params.value.dir]);
   const [full, setFull] = useState(false);
   if (!loaded.value) return <Page title={t("Backups")}>{loaded.error ? <Problem error={loaded.error} /> : <Progress />}</Page>;
 

@@ -4,8 +4,8 @@ import { records } from "../lib/api";
 import { size } from "../lib/bytes";
 import { lacks } from "../lib/catalog";
 import { useLoad } from "../lib/hooks";
-import { count, sentence, t, tn } from "../lib/i18n";
-import { type ClusterNode, health, loadTopology, offline, type Topology, topology } from "../lib/live";
+import { count, language, t, tn } from "../lib/i18n";
+import { type ClusterNode, health, healthText, loadTopology, offline, type Topology, topology } from "../lib/live";
 import { duration, shortTime } from "../lib/time";
 import { Await, Badge, Card, classes, Code, Listing, Notice, Page } from "../ui/kit";
 
@@ -52,6 +52,19 @@ function NodeBox({ node, source }: { node: ClusterNode; source?: string | null }
   );
 }
 
+/** Return an event in the user's language. The server's message, which also gives the reason, is in English. */
+function eventText({ kind, node, message }: Topology["events"][0]): string {
+  const texts: Record<string, string> = {
+    promotion: t("{node} became the primary.", { node }),
+    resignation: t("{node} gave up being the primary.", { node }),
+    switchover: t("{node} took part in a switchover.", { node }),
+    fencing: t("{node} was fenced, so it accepts no writes.", { node }),
+    reattach: t("{node} replicates from the primary again.", { node }),
+    clone: t("{node} copied the data from another node.", { node }),
+  };
+  return language.value === "en" ? message : (texts[kind] ?? message);
+}
+
 function Nodes({ found }: { found: Topology }) {
   const of = (kind: string) => found.nodes.filter((node) => node.kind === kind);
   return (
@@ -61,7 +74,7 @@ function Nodes({ found }: { found: Topology }) {
           {offline.value ? t("The cluster's state is unknown.") : t("Loading…")}
         </Notice>
       ) : found.health.status !== "ok" ? (
-        <Notice kind="wrong">{sentence(found.health.reason)}</Notice>
+        <Notice kind="wrong">{healthText(found.health)}</Notice>
       ) : found.shards.every((shard) => shard.writable) ? (
         <Notice kind="good">{t("The cluster accepts writes.")}</Notice>
       ) : (
@@ -118,7 +131,7 @@ function Nodes({ found }: { found: Topology }) {
               <span class="nowrap">{shortTime(Date.parse(event.time) * 1000)}</span>,
               event.node,
               event.paused_ms === null ? (
-                event.message
+                <span title={event.message}>{eventText(event)}</span>
               ) : (
                 <strong>{t("Writes paused for {time}.", { time: duration(event.paused_ms) })}</strong>
               ),

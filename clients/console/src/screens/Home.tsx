@@ -5,8 +5,8 @@ import { loadCommits, summary } from "../history/commits";
 import { errno, me } from "../lib/api";
 import { database, lacks, listTables } from "../lib/catalog";
 import { useLoad } from "../lib/hooks";
-import { sentence, t, tn } from "../lib/i18n";
-import { health, loadTopology, offline, revision, topology } from "../lib/live";
+import { t, tn } from "../lib/i18n";
+import { health, healthText, loadTopology, offline, revision, topology } from "../lib/live";
 import { href, hrefWith, params } from "../lib/route";
 import { shellWord } from "../lib/sql";
 import { findings } from "../lib/verification";
@@ -20,7 +20,7 @@ function Health() {
   let problem: [text: string, screen: string, button: string] | undefined;
   const trouble = [health.value, found?.kind === "cluster" ? found.health : null].find((each) => each && each.status !== "ok");
   if (offline.value) problem = [t("The server is not answering."), "cluster", t("Open Cluster")];
-  else if (trouble) problem = [sentence(trouble.reason), "cluster", t("Open Cluster")];
+  else if (trouble) problem = [healthText(trouble), "cluster", t("Open Cluster")];
   else if (down.length) problem = [t("Not responding: {nodes}.", { nodes: down.join(", ") }), "cluster", t("Open Cluster")];
   else if (findings().length) problem = [t("The stored data does not match what was committed."), "trust", t("See the findings")];
   else if (loaded.error && errno(loaded.error) !== 1227) problem = [loaded.error.message, "cluster", t("Open Cluster")];
@@ -50,7 +50,7 @@ function Latest() {
     <Await from={loaded}>
       {({ commits }) => (
         <ul class="lines">
-          {!commits.length && <li class="muted">{t("Nothing has been committed yet.")}</li>}
+          {!commits.length && <li class="muted">{t("No recent commit changed a table that this account can read in full.")}</li>}
           {commits.map((commit) => (
             <li key={commit.id}>
               <a href={href("history", { open: commit.id })}>{summary(commit)}</a>
@@ -114,13 +114,6 @@ export function Home() {
             tabs={Object.keys(all).map((each) => [each, each, hrefWith({ client: each })])}
           />
           <Code text={all[client]} />
-          {me.value!.data && (
-            <p class="muted small">
-              {t(
-                "Only one process can open a data directory. Stop this console first, or run faunadb serve, which includes the console.",
-              )}
-            </p>
-          )}
         </Card>
       </div>
     </Page>

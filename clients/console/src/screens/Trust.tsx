@@ -143,7 +143,7 @@ export default function Trust() {
       <Card
         title={t("Check a proof")}
         actions={
-          <a class="button" href="verify.html" download>
+          <a class="button" href="verify.html" download="verify.html">
             <Download aria-hidden />
             verify.html
           </a>

@@ -22,6 +22,7 @@ export function Plan({ outcome: { columns, rows } }: { outcome: Outcome }) {
         {each.type && <Badge kind={each.type === "ALL" ? undefined : "good"}>{access[each.type] ?? each.type}</Badge>}
         {each.key && <code>{each.key}</code>}
         {each.rows && <span class="muted">{tn(Number(each.rows), "about {n} row", "about {n} rows")}</span>}
+        {each.r_rows && <Badge kind="action">{tn(Number(each.r_rows), "measured: {n} row", "measured: {n} rows")}</Badge>}
         {each.Extra?.split("; ")
           .filter(Boolean)
           .map((note) => (/^Shards? /.test(note) ? <Badge kind="action">{note}</Badge> : <span class="muted">{note}</span>))}

@@ -10,6 +10,7 @@ import { useKey, useLoad } from "../lib/hooks";
 import { t, tn } from "../lib/i18n";
 import { schemaRevision } from "../lib/live";
 import { href, hrefWith, params, setParams } from "../lib/route";
+import { keyword } from "../lib/session";
 import { duration } from "../lib/time";
 import { Grid, type Position } from "../ui/Grid";
 import { Badge, Button, Checkbox, Code, Empty, Notice, Problem, Progress } from "../ui/kit";
@@ -82,8 +83,9 @@ function Results({ tab }: { tab: Tab }) {
       cursor = reply.results.length === 1 ? reply.cursor : null;
     }
   }
+  const ending = { COMMIT: t("Committed."), ROLLBACK: t("Rolled back.") }[keyword(outcome.sql)];
   const summary = !columns
-    ? tn(outcome.affected, "{n} row affected", "{n} rows affected")
+    ? (ending ?? tn(outcome.affected, "{n} row affected", "{n} rows affected"))
     : partial
       ? t("{n}+ rows", { n: rows.length })
       : tn(rows.length, "{n} row", "{n} rows");
@@ -108,6 +110,11 @@ function Results({ tab }: { tab: Tab }) {
         <div class="page">
           <div class="page-body">
             {error ? <Problem error={error} /> : <Notice kind="good">{summary}</Notice>}
+            {!!outcome.skipped && (
+              <Notice kind="warning">
+                {tn(outcome.skipped, "The statement after it was not run.", "The {n} statements after it were not run.")}
+              </Notice>
+            )}
             {outcome.sql && <Code text={outcome.sql} />}
           </div>
         </div>
@@ -132,7 +139,7 @@ function Results({ tab }: { tab: Tab }) {
                 : rows.length >= ROWS_MAX && t("Export the result to get the other rows."))}
           </span>
           {committed && !lacks("history") && (
-            <Button icon={Undo2} onClick={() => previewUndo({ transaction: committed })}>
+            <Button icon={Undo2} onClick={() => previewUndo(committed)}>
               {t("Undo")}
             </Button>
           )}

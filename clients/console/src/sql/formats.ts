@@ -54,3 +54,25 @@ export function formatRows(format: string, { columns, rows }: Batch, first: bool
   }
   return rows.map((row) => `{${row.map(member).join(",")}}\n`).join("");
 }
+
+/** Return the columns that hold bytes as `formatRows` writes them, judging by the start of a file. */
+export function bytesColumns(start: string, isWhole: boolean): string[] {
+  const text = isWhole ? `${start}\n` : start;
+  let rows: [string, unknown][][];
+  if (text.startsWith("{")) {
+    const lines = text.split("\n").slice(0, -1).filter(parses);
+    rows = lines.map((line) => Object.entries(JSON.parse(line) ?? {}));
+  } else {
+    const lines: string[][] = [[]];
+    for (const [, quoted, plain, end] of text.matchAll(/(?:"((?:[^"]|"")*)"|([^",\r\n]*))(,|\r?\n)/gy)) {
+      lines.at(-1)!.push(quoted?.replaceAll('""', '"') ?? plain);
+      if (end !== ",") lines.push([]);
+    }
+    rows = lines.slice(1, -1).map((line) => line.map((value, at) => [lines[0][at], value]));
+  }
+  const isBytes = new Map<string, boolean>();
+  for (const [column, value] of rows.flat())
+    if (column && value !== null && value !== "" && value !== "\\N")
+      isBytes.set(column, isBytes.get(column) !== false && typeof value === "string" && /^0x([0-9a-f]{2})*$/i.test(value));
+  return [...isBytes].flatMap(([column, is]) => (is ? column : []));
+}

@@ -27,6 +27,7 @@ const OUTCOMES_MAX = 50;
 export const TABS_MAX = 12;
 const QUERY = /^(\s|\(|(--|#).*\n|\/\*([^*]|\*(?!\/))*\*\/|SET STATEMENT time_zone = '[^']*' FOR)*(SELECT|WITH|TABLE|SHOW)\b/i;
 const EFFECTS = /:=|\b(RETURNING|NEXTVAL|NEXT\s+VALUE|FOR\s+UPDATE|SHARE|SQL_CALC_FOUND_ROWS)\b/i;
+const ONE_COMMIT = /^\s*(FLASHBACK|FORK|TRUNCATE|(ALTER|DROP|RENAME)\s+(TABLE|DATABASE|SCHEMA))\b/i;
 const SECRET = /\b(IDENTIFIED\s+(BY|VIA|WITH)|PASSWORD\s*(\(|=|FOR\b))/i;
 
 export interface Statement {
@@ -44,6 +45,8 @@ export interface Outcome {
   /** Whether the server has, or had, more rows than these. */
   partial: boolean;
   error?: Error;
+  /** With an error, the number of later statements that were not run. */
+  skipped?: number;
   /** The statement's commit, if it can have made only that one. */
   transaction?: string;
   /** Whether it has committed, perhaps several times. */
@@ -215,8 +218,7 @@ export class Tab {
     }
     const last = this.outcomes.value.at(-1)!;
     if (reply.last_commit && reply.last_commit !== before) {
-      if (isOfRows(sql) || keyword(sql) === "COMMIT" || (keyword(sql) === "FLASHBACK" && !wasOpen))
-        last.transaction = reply.last_commit;
+      if (isOfRows(sql) || keyword(sql) === "COMMIT" || (ONE_COMMIT.test(sql) && !wasOpen)) last.transaction = reply.last_commit;
       else last.hasCommits = !/^(CREATE|ALTER|DROP|RENAME|GRANT|REVOKE)$/.test(keyword(sql));
     }
     this.outcomes.value = [...this.outcomes.value];
@@ -229,7 +231,7 @@ export class Tab {
     [this.running.value, this.outcomes.value, this.underlined.value, this.cancelled, this.cursor] = [true, [], null, false, null];
     this.dropped.value = 0;
     let current: Statement | undefined;
-    let wrote = false;
+    let [wrote, skipped] = [false, 0];
     try {
       // A new session has nothing to end, so its success would say nothing about the lost one.
       const [first] = this.inDoubt.value ? await find([this.escapes]) : [];
@@ -239,7 +241,7 @@ export class Tab {
       const escapes = [this.escapes];
       let statements = await find(escapes);
       for (let index = 0; index < statements.length; index++) {
-        current = statements[index];
+        [current, skipped] = [statements[index], statements.length - index - 1];
         if (this.cancelled) throw new ApiError(1317, t("Cancelled before this statement began."));
         wrote ||= !/^\s*(SELECT|SHOW|EXPLAIN)\b/i.test(current.sql);
         this.database = (await this.runOne(session, current, index === statements.length - 1)) ?? undefined;
@@ -248,7 +250,7 @@ export class Tab {
       }
     } catch (caught) {
       const error = this.failure(caught as Error);
-      this.add({ sql: current?.sql ?? "", error });
+      this.add({ sql: current?.sql ?? "", error, skipped });
       if (current && current.from >= 0 && errno(error) && errno(error) !== 1317)
         this.underlined.value = errorRange(current, error.message);
     }

@@ -1,5 +1,6 @@
 // Charts of the server's metrics, which share one cursor.
 import { useState } from "preact/hooks";
+import { errno } from "../lib/api";
 import { size } from "../lib/bytes";
 import { lacks } from "../lib/catalog";
 import { useLoad } from "../lib/hooks";
@@ -24,6 +25,7 @@ export function Charts({ names, seconds, tall }: { names: Metric[]; seconds: num
   const loaded = useLoad(async () => missing ?? loadSamples(), []);
   const [cursor, setCursor] = useState<number | null>(null);
   if (missing) return <Notice>{missing}</Notice>;
+  if (errno(loaded.error) === 1227) return <p class="muted">{t("The charts need the PROCESS privilege.")}</p>;
   if (loaded.error) return <Problem error={loaded.error} />;
 
   const end = samples.value.at(-1)?.time ?? 0;

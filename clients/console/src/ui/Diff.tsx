@@ -1,6 +1,7 @@
 // Row changes, shown as the values that differ.
 import type { ComponentChildren } from "preact";
 import { t } from "../lib/i18n";
+import { Problem } from "./kit";
 import { Value } from "./Value";
 
 export type Values = Map<string, string | null | undefined>;
@@ -12,6 +13,8 @@ export interface RowChange {
   /** Columns that differ beyond the part that was read. */
   differing?: Set<string>;
   actions?: ComponentChildren;
+  /** Why the server has refused the change. */
+  problem?: Error;
 }
 
 const CONTEXT = 30;
@@ -67,7 +70,7 @@ export function Diff({ changes }: { changes: RowChange[] }) {
             ? ["removed", "−", t("Removed")]
             : ["changed", "~", t("Changed")];
         return (
-          <li>
+          <li class={change.problem && "refused"}>
             <div class="row spread">
               <span class="diff-title">
                 <span class={`mark ${kind}`} role="img" aria-label={text} title={text}>
@@ -78,6 +81,7 @@ export function Diff({ changes }: { changes: RowChange[] }) {
               <span class="row small">{change.actions}</span>
             </div>
             <ChangedValues {...change} />
+            <Problem error={change.problem} />
           </li>
         );
       })}

@@ -26,7 +26,7 @@ export interface GridRow {
   cells: GridCell[];
   /** The text in the margin, if it is not the row's position. */
   label?: string;
-  mark?: "added" | "removed" | "gone";
+  mark?: "added" | "removed" | "gone" | "refused";
   hint?: string;
 }
 export interface Position {
@@ -48,6 +48,10 @@ interface Props {
   onActivate(position: Position, typed?: string): void;
   /** Returns true if it has handled the key. */
   onKey?(event: KeyboardEvent, position: Position): boolean;
+  /** Ctrl-V on a cell. */
+  onPaste?(position: Position, text: string): void;
+  /** The user is about to follow a cell's link. */
+  onFollow?(position: Position): void;
   /** The control that replaces the cell under the cursor. */
   editor?: ComponentChildren;
 }
@@ -126,6 +130,23 @@ export function Grid(props: Props) {
     wasEditing.current = !!editor;
   });
 
+  // The event goes to the selected text, which may be outside the focused grid.
+  useLayoutEffect(() => {
+    function paste(event: ClipboardEvent) {
+      if (
+        document.activeElement !== ref.current ||
+        !cursor ||
+        !props.onPaste ||
+        !event.clipboardData?.types.includes("text/plain")
+      )
+        return;
+      event.preventDefault();
+      props.onPaste(cursor, event.clipboardData.getData("text/plain"));
+    }
+    document.addEventListener("paste", paste);
+    return () => document.removeEventListener("paste", paste);
+  });
+
   function onKeyDown(event: KeyboardEvent) {
     if (event.target !== ref.current || !count) return;
     const at = cursor ?? { row: Math.ceil(top / ROW), column: 0 };
@@ -148,7 +169,7 @@ export function Grid(props: Props) {
       const [down, right] = cursor || command ? moves[event.key] : [0, 0];
       setCursor({ row: clamp(at.row + down, count), column: clamp(at.column + right, columns.length) });
     } else if (!cursor) return;
-    else if (event.key === "Enter" && event.altKey && cell?.link) location.hash = cell.link;
+    else if (event.key === "Enter" && event.altKey && cell?.link) (props.onFollow?.(at), (location.hash = cell.link));
     else if ((event.key === "Enter" && !command) || event.key === "F2") props.onActivate(at);
     else if (event.key === " " && props.onOpenRow) props.onOpenRow(at.row);
     else if (command && event.key === "c" && cell) cell.fullBytes === undefined ? copy(cell.value ?? "") : props.onActivate(at);
@@ -212,7 +233,13 @@ export function Grid(props: Props) {
           <span class="skeleton" />
         )}
         {cell?.link && !(selected && editor) && (
-          <a href={cell.link} tabIndex={-1} aria-label={t("Open the referenced row")} title={t("Open the referenced row")}>
+          <a
+            href={cell.link}
+            onClick={() => props.onFollow?.(position)}
+            tabIndex={-1}
+            aria-label={t("Open the referenced row")}
+            title={t("Open the referenced row")}
+          >
             <ArrowUpRight aria-hidden />
           </a>
         )}

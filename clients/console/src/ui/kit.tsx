@@ -1,7 +1,7 @@
 // The controls that all screens share.
 import { signal } from "@preact/signals";
 import { Check, CircleAlert, Copy, Info, type LucideIcon, SquareTerminal, TriangleAlert, X } from "lucide-preact";
-import type { ComponentChildren, ComponentProps } from "preact";
+import type { ComponentChildren, ComponentProps, Ref } from "preact";
 import { useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { errno } from "../lib/api";
 import type { Action, Loaded } from "../lib/hooks";
@@ -24,10 +24,12 @@ export function Button({ icon: Icon, kind, label, children, ...rest }: ButtonPro
   );
 }
 
-export function Notice({ kind = "info", children }: Parent & { kind?: "info" | "wrong" | "good" | "warning" }) {
+type NoticeProps = Parent & { kind?: "info" | "wrong" | "good" | "warning"; box?: Ref<HTMLDivElement> };
+
+export function Notice({ kind = "info", box, children }: NoticeProps) {
   const Icon = { info: Info, wrong: CircleAlert, good: Check, warning: TriangleAlert }[kind];
   return (
-    <div class={`notice ${kind}`} role={kind === "wrong" ? "alert" : "status"}>
+    <div ref={box} class={`notice ${kind}`} role={kind === "wrong" ? "alert" : "status"}>
       <Icon aria-hidden />
       <div>{children}</div>
     </div>
@@ -38,10 +40,13 @@ const DENIED = [1044, 1142, 1143, 1227, 1370];
 
 /** An error. A missing privilege or feature is information, not a failure. */
 export function Problem({ error }: { error?: Error }) {
+  const ref = useRef<HTMLDivElement>(null);
+  // A dialog's button is always in view, but the place of its error may not be.
+  useLayoutEffect(() => void (ref.current?.closest("dialog") && ref.current.scrollIntoView({ block: "nearest" })), [error]);
   if (!error) return null;
   const number = errno(error);
   return (
-    <Notice kind={number === 1235 || DENIED.includes(number ?? 0) ? "warning" : "wrong"}>
+    <Notice box={ref} kind={number === 1235 || DENIED.includes(number ?? 0) ? "warning" : "wrong"}>
       {number ? <strong>{t("Error {number}:", { number: String(number) })} </strong> : null}
       {error.message}
     </Notice>
@@ -149,29 +154,31 @@ export function Checkbox({ checked, set, children }: Parent & { checked: boolean
   );
 }
 
-/** A plain table. A heading that starts with ">" belongs to a column of numbers. */
+/** A plain table. A heading that starts with ">" belongs to a column of numbers, and an empty last one to buttons. `keys` keep the focus with a row that moves. */
 export function Listing({
   label,
   head,
   rows,
+  keys,
   empty,
 }: {
   label: string;
   head: string[];
   rows: ComponentChildren[][];
+  keys?: string[];
   empty?: string;
 }) {
   if (!rows.length) return <p class="muted">{empty ?? t("None.")}</p>;
   const align = (index: number) => (head[index].startsWith(">") ? "number" : undefined);
   return (
-    <div class="listing" tabIndex={0} role="group" aria-label={label}>
+    <div class={classes("listing", !head.at(-1) && "with-buttons")} tabIndex={0} role="group" aria-label={label}>
       <table>
         <thead>
           <tr>{head.map((each, index) => (each ? <th class={align(index)}>{each.replace(/^>/, "")}</th> : <td />))}</tr>
         </thead>
         <tbody>
-          {rows.map((row) => (
-            <tr>
+          {rows.map((row, at) => (
+            <tr key={keys?.[at]}>
               {row.map((cell, index) => (
                 <td class={align(index)}>{cell}</td>
               ))}
@@ -208,7 +215,7 @@ export function Dialog({ title, close, submit, action, leave, actions, wide, chi
   useLayoutEffect(() => {
     const dialog = ref.current!;
     dialog.showModal();
-    dialog.querySelector<HTMLElement>(".dialog-body :is(input, textarea, select):enabled")?.focus();
+    dialog.querySelector<HTMLElement>(".dialog-body :is(input, textarea, select, [data-focus]):not(:disabled)")?.focus();
     return () => dialog.close();
   }, []);
   return (

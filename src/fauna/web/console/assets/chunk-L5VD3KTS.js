@@ -1,1 +1,0 @@
-import{Fb as e,Xb as i,k as r,xa as t}from"./chunk-H6BLMFVL.js";var l=r(null),a=r(null),s=o=>{l.value=o},m=o=>{a.value={find:o}};function f(o,n){i(o,n&&!e("history")?{label:t("Undo"),run:()=>s({transaction:n})}:void 0)}export{l as a,a as b,s as c,m as d,f as e};

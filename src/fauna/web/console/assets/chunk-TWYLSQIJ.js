@@ -1,0 +1,1 @@
+import{$b as i,Aa as e,Jb as o,sa as r}from"./chunk-FTEZYPS5.js";var a=r(null),s=r(null);addEventListener("hashchange",()=>a.value=s.value=null);var l=n=>{a.value=n},d=(n,t)=>l({kind:"transaction",transaction:n,statements:t}),b=n=>{s.value={find:n}};function f(n,t){i(n,t&&!o("history")?{label:e("Undo"),run:()=>d(t)}:void 0)}export{a,s as b,l as c,d,b as e,f};
