@@ -20,6 +20,7 @@ Other benchmarks are separate commands that print their results:
   python -m bench.catalog       DDL and metadata queries with hundreds of tables
   python -m bench.long_chain    opening, verifying, restoring and AS OF with a million blocks
   python -m bench.history_size  bytes of history per update: as committed, packed and pruned
+  python -m bench.diff          the time and memory of faunadb diff
   python -m bench.past          the first AS OF query, and FLASHBACK against the UPDATE that it undoes
   python -m bench.spider        four shards against MariaDB Spider
   python -m bench.cluster_shards  a cluster with three shards against one shard and Spider; the pause of resharding

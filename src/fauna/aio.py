@@ -23,7 +23,7 @@ from datetime import date, datetime
 from functools import partial
 from itertools import islice
 from types import TracebackType
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 from weakref import WeakSet
 
 from fauna import database
@@ -34,6 +34,10 @@ from fauna.client.retries import retry
 from fauna.client.worker_thread import WorkerThread
 from fauna.link.exceptions import InterfaceError, OperationalError
 from fauna.link.row import Row, Rows
+
+if TYPE_CHECKING:
+    from fauna.client.diff import Difference
+    from fauna.client.undo import Commit, UndoPreview
 
 __all__ = ["AsOf", "Database", "Pool", "Stream", "Transaction", "connect", "pool"]
 
@@ -259,6 +263,21 @@ class Database(_Queries):
 
     def as_of(self, moment: str | datetime | date) -> AsOf:
         return AsOf(self._blocking.as_of(moment), self._worker)
+
+    async def commits(self, limit: int = 20, **filters: Any) -> list[Commit]:
+        return await self._worker.run(partial(self._blocking.commits, limit, **filters))
+
+    async def preview_undo(self, commit: str, **options: Any) -> UndoPreview:
+        return await self._worker.run(partial(self._blocking.preview_undo, commit, **options))
+
+    async def undo(self, commit: str, **options: Any) -> str | None:
+        return await self._worker.run(partial(self._blocking.undo, commit, **options))
+
+    async def diff(self, old: str, new: str | None = None, **options: Any) -> AsyncIterator[Difference]:
+        found = await self._worker.run(partial(self._blocking.diff, old, new, **options))
+        while batch := await self._worker.run(lambda: list(islice(found, STREAMED_ROWS))):
+            for each in batch:
+                yield each
 
     async def verify(self, table: str | None = None) -> Rows:
         return await self._worker.run(self._blocking.verify, table)

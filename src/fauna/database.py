@@ -25,7 +25,7 @@ from decimal import Decimal
 from itertools import islice
 from pathlib import Path
 from types import TracebackType
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from fauna.client.changes import ChangeEvent, ChangeStream
 from fauna.client.executemany import run_many
@@ -54,6 +54,10 @@ from fauna.link.interface import Answer, Link, Runner, Shape, rows_of
 from fauna.link.invalidation import first_keyword
 from fauna.link.row import Row, Rows, unique_names, unrounded
 from fauna.settings import KEYS, Settings, with_key
+
+if TYPE_CHECKING:
+    from fauna.client.diff import Difference
+    from fauna.client.undo import Commit, OnConflict, UndoPreview
 
 __all__ = [
     "AsOf",
@@ -486,6 +490,51 @@ class Database(_Queries):
         moment   text or a naive datetime in the session's time zone, or a datetime with a time zone
         """
         return AsOf(self._link, moment)
+
+    def commits(
+        self, limit: int = 20, *, database: str | None = None, table: str | None = None, user: str | None = None,
+        since: str | date | None = None, until: str | date | None = None,
+    ) -> list[Commit]:  # fmt: skip
+        """Return the latest commits that match, newest first. Times are given as for `as_of`."""
+        from fauna.client import undo
+
+        return undo.commits(self._link, limit, database, table, user, since, until)
+
+    def preview_undo(self, commit: str, *, on_conflict: OnConflict = None, limit: int = 100) -> UndoPreview:
+        """Return what `undo` would change, with at most `limit` of the rows, and change nothing."""
+        from fauna.client import undo
+
+        return undo.preview(self._link, commit, on_conflict, limit)
+
+    def undo(self, commit: str, *, on_conflict: OnConflict = None, expect: str | None = None) -> str | None:
+        """Undo a commit, and return the id of the commit that does so, or None if nothing had to change.
+
+        on_conflict  keep ('skip') or replace ('overwrite') values that have changed again since, instead of raising error 1020
+        expect       the `digest` of a preview; error 1020 is raised if the undo would now do something else
+        """
+        from fauna.client import undo
+
+        return undo.undo(self._link, commit, on_conflict, expect)
+
+    def diff(
+        self, old: str, new: str | None = None, *, old_time: str | date | None = None, new_time: str | date | None = None,
+        tables: Iterable[str] = (), rows: bool = True,
+    ) -> Iterator[Difference]:  # fmt: skip
+        """Iterate over the differences from the database `old` to `new`, which is the same one by default.
+
+        old_time, new_time  read that side as of this time, given as for `as_of`
+        tables              only these tables and views
+        rows                compare rows too, and not only definitions
+        """
+        from fauna.client.definitions import Side
+        from fauna.client.diff import differences
+        from fauna.client.moments import instant
+
+        if new is None and old_time is None and new_time is None:
+            raise ProgrammingError(0, "diff() needs a second database or a time")
+        was, now = (None if time is None else instant(self._link, time) for time in (old_time, new_time))
+        names = [tables] if isinstance(tables, str) else list(tables)
+        return differences(self._link, Side(old, was), Side(new or old, now), names, rows=rows)
 
     def _qualified(self, table: str) -> str:
         if "." in table:

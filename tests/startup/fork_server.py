@@ -22,7 +22,8 @@ import time
 
 from cheap_keys import use_cheap_keys
 
-NOT_PRELOADED = ("fauna.__main__", "fauna.dialects", "fauna.client.pytest_plugin")  # programs, and users of other frameworks
+# Programs, and users of other frameworks.
+NOT_PRELOADED = ("fauna.__main__", "fauna.agents.server", "fauna.dialects", "fauna.client.pytest_plugin")
 RSA_KEYS = 16
 REQUEST_BYTES_MAX = 1 << 17
 PR_SET_PDEATHSIG = 1

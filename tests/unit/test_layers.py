@@ -18,7 +18,7 @@ from tests.unit.source_modules import MODULES, imports, statements
 LAYERS = """
     __main__
     cli
-    dialects
+    dialects agents
     demo
     server
     cluster_ledger

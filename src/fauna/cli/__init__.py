@@ -6,7 +6,7 @@ through the SDK, like any client.
 
 Invariants
   - Exit codes: 0 success; 1 failure, with the reason in one line on standard error; 2 the command line is invalid or asks for
-    something that this release lacks, or `verify` could not run its checks; 130 interrupted.
+    something that this release lacks, or `verify` could not run its checks; 130 interrupted. `diff` follows diff(1).
   - No traceback is printed unless the log level is debug.
   - Standard output holds only the result, so that it can be piped. With `--json` it is one JSON document, or one per line for
     an endless stream.
@@ -33,7 +33,8 @@ from fauna.printable import printable_lines
 class Command:
     """A subcommand. Its `module` defines `configure(parser)` and `run(args) -> exit code`.
 
-    The module may also define `words(arguments)`, which rewrites arguments that argparse would misread.
+    The module may also define `words(arguments)`, which rewrites arguments that argparse would misread, and the exit
+    codes `FAILURE` and `OUTPUT_CLOSED`.
     """
 
     name: str
@@ -52,6 +53,9 @@ COMMANDS: Final = (
     Command("status", "fauna.cli.status", "show the status of a running server"),
     Command("changes", "fauna.cli.changes", "show or stream committed row changes"),
     Command("history", "fauna.cli.history", "show the versions of a row"),
+    Command("undo", "fauna.cli.undo", "list the latest commits, or undo one after a preview"),
+    Command("diff", "fauna.cli.diff", "compare two databases, or one at two times"),
+    Command("mcp", "fauna.cli.mcp", "serve a database to a coding agent, over the Model Context Protocol"),
     Command("shards", "fauna.cli.shards", "show or add shards, and move rows between them"),
     Command("compact", "fauna.cli.compact", "free disk space, or show what each table's history costs"),
     Command("verify", "fauna.cli.verify", "check the stored data against its hash chain (the log of commits)"),
@@ -88,9 +92,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     except BrokenPipeError:
         # The reader of our output went away (`| head`): not an error, and Python must not complain at exit.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-        return 0
+        return int(getattr(module, "OUTPUT_CLOSED", 0))
     except Exception as problem:  # noqa: BLE001 (the last line of defence: one line, never a traceback)
-        return _failed(problem)
+        _report(problem)
+        return int(getattr(module, "FAILURE", 1))
 
 
 class _Parser(argparse.ArgumentParser):
@@ -111,7 +116,7 @@ class _Parser(argparse.ArgumentParser):
         self.exit(2, f"{self.prog}: {message} ({hint})\n")
 
 
-def _failed(problem: Exception) -> int:
+def _report(problem: Exception) -> None:
     if os.environ.get("FAUNADB_LOG_LEVEL") == "debug" and not isinstance(problem, FaunaError):
         raise problem
     errno = getattr(problem, "errno", None) if isinstance(problem, FaunaError) else None
@@ -122,7 +127,6 @@ def _failed(problem: Exception) -> int:
     else:
         text = f"internal error, {type(problem).__name__}: {problem} (set FAUNADB_LOG_LEVEL=debug for a traceback)"
     print(f"faunadb: {printable_lines(text)}", file=sys.stderr)
-    return 1
 
 
 def _without_command(arguments: list[str]) -> int:

@@ -86,6 +86,7 @@ _PROCEDURES: Final = frozenset({
     "shards_status", "shards_stop", "verify", "changes", "history", "commits", "prune", "compact", "checkpoint", "checkpoint_key",
     "chain_heads", "blocks", "origin", "proof", "block_proof", "change_proof", "consistency", "session_state",
     "backup", "backup_status", "backup_stop", "backup_runs", "backup_periods", "archive_status", "lock_waits",
+    "confine", "changed_rows",
 })  # fmt: skip
 _OF_ROWS: Final = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete, ast.LoadData)
 _OF_TRANSACTIONS: Final = (ast.StartTransaction, ast.Commit, ast.Rollback, ast.Savepoint, ast.ReleaseSavepoint)

@@ -32,6 +32,7 @@ class ClientInfo:
     traffic               bytes received from and sent to the client
     timed                 its statements count in the digests and metrics although it has no `account`
     read_scope            it has authenticated with an API token of the scope `read`
+    confined              it has called fauna.confine(), and has that scope's statements, but may change rows
     applies_binlog        it is a ledger's own session, the only one that may change its definitions
     knows_autocommit      the protocol tells it the global `autocommit`; any other session starts with that on
     is_login_audited      it is one of many sessions of a browser's login, which the audit trail has recorded once
@@ -55,6 +56,7 @@ class ClientInfo:
     traffic: Callable[[], tuple[int, int]] = lambda: (0, 0)
     timed: bool = False
     read_scope: bool = False
+    confined: bool = False
     applies_binlog: bool = False
     knows_autocommit: bool = False
     is_login_audited: bool = False

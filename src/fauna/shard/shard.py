@@ -220,6 +220,14 @@ class Transaction(Protocol):
         ...
 
 
+class ListingTransaction(Protocol):
+    """What a transaction of the engine offers besides, unless it is exclusive. A cluster's does not."""
+
+    def changed_rows(self) -> Iterator[tuple[int, str, tuple[str, ...], Row | None, Row | None]]:
+        """Yield the shard, physical table, stored columns, and old and new row of each change so far."""
+        ...
+
+
 class ExclusiveTransaction(Transaction, Protocol):
     """A transaction that may run DDL. From `lock` on it is the only writer of its shards, until it ends or raises MustWait.
 

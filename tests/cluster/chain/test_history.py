@@ -18,12 +18,14 @@ from fauna.cli import main
 from fauna.cluster.chain import schema
 from fauna.cluster.chain.requests import LedgerConnection
 from fauna.cluster.chain.stamp import CommitStamp
+from fauna.database import connect
 from fauna.link.address import Address
 from fauna.link.server_link import ServerLink
 from tests.api.client import Client
 from tests.cluster.chain.conftest import started
 from tests.cluster.chain.support import Timeline, behind_the_back, events, now, payloads, problems, query_node, rows
 from tests.generators.mistakes import Refused, case_count, undo_mistakes
+from tests.harness.agent import SHOP, agent_on, interfere, make_and_undo_mistakes
 from tests.harness.local_cluster import until
 from tests.harness.server import PASSWORD
 from tests.harness.statements import errno
@@ -53,6 +55,19 @@ def test_every_state_is_read_back(client):
         "CREATE VIEW v AS SELECT COUNT(*) FROM p JOIN g",
     )
     timeline.check()
+    assert problems(client) == []
+
+
+@pytest.mark.parametrize("count", [3, pytest.param(100, marks=pytest.mark.long)])
+def test_an_agent_previews_applies_and_undoes(client, count):
+    place = {"host": client.host, "port": client.port, "user": "root", "password": PASSWORD, "database": "shop"}
+    run(client, *SHOP)
+    with connect(**place) as db, agent_on(place, "--write") as agent:
+        time = db.query("SELECT NOW(6)").scalar()
+        make_and_undo_mistakes(agent, db, count)
+        assert list(db.diff("shop", old_time=time)) == []
+        interfere(agent, db)
+        assert {each.name for each in db.diff("shop", old_time=time)} == {"customers", "orders", "notes", "log"}
     assert problems(client) == []
 
 

@@ -41,6 +41,7 @@
     fauna.revoke_token('id')              revoke one
     fauna.lock_waits()                    report which session waits for which
     fauna.session_state()                 report the session's database, last commit and warnings (see session_state)
+    fauna.confine([write]), fauna.changed_rows(write)       run untrusted SQL, and preview a write (see trial_writes)
 
 The first four start resharding and immediately return the result of shards_status().  backup() also returns immediately; its
 paths refer to the server's disk.  An argument in brackets may be NULL.
@@ -69,7 +70,19 @@ from fauna.resharding import goal
 from fauna.resharding.goal import Goal
 from fauna.resharding.mover import Progress, Resharding
 from fauna.result import Result
-from fauna.session.call import backup, blocks, change_streams, commits, lock_waits, origin, proofs, secrets, session_state, tokens
+from fauna.session.call import (
+    backup,
+    blocks,
+    change_streams,
+    commits,
+    lock_waits,
+    origin,
+    proofs,
+    secrets,
+    session_state,
+    tokens,
+    trial_writes,
+)
 from fauna.session.evaluation import plain_value
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_see_all
@@ -296,6 +309,8 @@ _PROCEDURES: Final = {
     "revoke_token": _Procedure(ANYBODY, (str,), tokens.revoke),
     "tokens": _Procedure(ANYBODY, (), tokens.listed),
     "session_state": _Procedure(ANYBODY, (), session_state.read),
+    "confine": _Procedure(ANYBODY, (str,), trial_writes.confine, optional=1),
+    "changed_rows": _Procedure(ON_TABLES, (str,), trial_writes.changed_rows),
     "shred": _Procedure(ON_TABLES, None, secrets.shred),
 }
 NAMES: Final = frozenset(_PROCEDURES)

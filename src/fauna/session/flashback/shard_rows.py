@@ -122,6 +122,11 @@ class ShardRows:
         for fetched in Fetcher(branch.fetch, branch.numbers, PAGE_ROWS_MAX).rows(layout, scan, (), branch.before_scan(EXCLUSIVE)):
             yield self._row(scan.fetched, fetched)
 
+    def lock_all(self) -> None:
+        """Lock all rows and the gaps between them."""
+        lock = self._branch.before_scan(EXCLUSIVE)
+        list(self._branch.fetch(self._layout, f"SELECT COUNT(*) FROM {self._layout.name}{lock}"))
+
     def differences(self, versions: Iterable[Row]) -> Iterator[Change]:
         """Lock all rows, and yield the current and the earlier form of each that differs from these versions."""
         with closing(connect_to_scratch()) as connection:

@@ -2,7 +2,7 @@
 
 The session's transactions are READ ONLY, which stops writes by functions and EXPLAIN ANALYZE. The lists of allowed statements
 keep the client and the functions that it calls from changing that mode, and from administrative statements that are not writes,
-such as KILL and SET GLOBAL.
+such as KILL and SET GLOBAL. A session that has called fauna.confine() is held to the same lists, in whichever mode it has.
 """
 
 from __future__ import annotations
@@ -17,7 +17,9 @@ _READS: Final = (ast.QueryStatement, ast.Show, ast.Describe, ast.Explain, ast.Us
 _PROCEDURES: Final = frozenset(
     {"archive_status", "backup_status", "block_proof", "change_proof", "changes", "checkpoint_key", "consistency", "history"}
     | {"backup_periods", "backup_runs", "commits", "lock_waits", "proof", "shards_status", "tokens", "verify"}
+    | {"changed_rows", "confine"}
 )
+_CONFINED: Final = "Access denied; after fauna.confine() a session, with its routines and triggers, only reads and changes rows"
 _ACCESS_MODES: Final = ("transaction_read_only", "tx_read_only")
 
 
@@ -27,10 +29,10 @@ def must_allow(sql: str) -> None:
         raise _denied()
 
 
-def must_allow_in_session(statement: ast.Statement) -> None:
+def must_allow_in_session(statement: ast.Statement, *, has_token: bool) -> None:
     """Raise error 1227 if a statement without a plan could have an effect outside the session, or make the session writable."""
     if not (_reads(statement) or _stays_in_session(statement)):
-        raise _denied()
+        raise _denied() if has_token else SqlError(1227, "42000", _CONFINED)
 
 
 def _reads(statement: ast.Statement) -> bool:

@@ -116,10 +116,10 @@ def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | Local
     running = session.statement
     if running.params and isinstance(statement, _FILLED):
         statement, running.params = filled(statement, dict(enumerate(running.params)), session.zone()), ()
-    if session.client.read_scope:
+    if session.client.read_scope or session.client.confined:
         from fauna.session.privileges import read_scope
 
-        read_scope.must_allow_in_session(statement)
+        read_scope.must_allow_in_session(statement, has_token=session.client.read_scope)
     if session.remote is not None:
         must_run_on_cluster(statement)
         if kind.writes or isinstance(statement, ast.UnlockTables):

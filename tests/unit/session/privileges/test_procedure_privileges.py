@@ -34,6 +34,8 @@ CALLS = {
     "checkpoint()": ON_SERVER.format("SUPER"),
     "checkpoint_key()": "",
     "session_state()": "",
+    "confine()": "",
+    "changed_rows('DO 1')": "fauna.changed_rows needs an open transaction; run START TRANSACTION before the write",
     "commits(1, 'd', 't')": ON_TABLE.format("SELECT"),
     "consistency('')": ON_SERVER.format("SELECT"),
     "history('d.t', 1)": ON_TABLE.format("SELECT"),

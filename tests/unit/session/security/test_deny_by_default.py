@@ -105,7 +105,15 @@ def test_every_show_is_declared(story: Story) -> None:
 
 def test_system_procedures_are_refused_without_privileges(story: Story) -> None:
     arguments = {"commits": "10, 'd', 't'", "changes": "'start', 1, 0", "history": "'d.t', 1", "shred": "'d.t', 1"}
-    for name in system_procedures.NAMES - {"create_token", "revoke_token", "tokens", "checkpoint_key", "session_state"}:
+    for name in system_procedures.NAMES - {
+        "create_token",
+        "revoke_token",
+        "tokens",
+        "checkpoint_key",
+        "session_state",
+        "confine",
+        "changed_rows",
+    }:
         got = story.answer("u", f"CALL fauna.{name}({arguments.get(name, '')})")
         assert isinstance(got, SqlError) and got.errno in DENIED, name
 

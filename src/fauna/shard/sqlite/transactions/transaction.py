@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Any, Final
 
@@ -24,7 +24,7 @@ from fauna.shard.sqlite.transactions.snapshots import Snapshot
 from fauna.shard.sqlite.transactions.stale_reads import READS_MAX, StaleReads
 from fauna.shard.sqlite.transactions.statements import Statements
 from fauna.shard.sqlite.transactions.states import OPEN, State
-from fauna.sqltypes import MustMove, MustWait, Ticket
+from fauna.sqltypes import MustMove, MustWait, Row, Ticket
 from fauna.ticket import done_ticket
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ _DEADLOCK: Final = 1213
 
 
 class Transaction(LockHolder):
-    """Implements `shard.Transaction`."""
+    """Implements `shard.Transaction` and `shard.ListingTransaction`."""
 
     __slots__ = ()
 
@@ -82,6 +82,11 @@ class Transaction(LockHolder):
     @property
     def slots(self) -> SlotMap | None:
         return self.snapshot.slots if self.snapshot is not None else None
+
+    def changed_rows(self) -> Iterator[tuple[int, str, tuple[str, ...], Row | None, Row | None]]:
+        for chunk in self.changes.chunks():
+            for table, _, old, new in chunk:
+                yield table.shard.number, table.name, table.shape.columns, old, new
 
     def writer(self, shard: int) -> Statements:
         statements = self.statements.get(shard)
