@@ -50,6 +50,7 @@ def test_rows_are_edited_and_missing_features_give_their_reason(tab: Tab, cluste
         cursor.execute("SELECT note FROM d.t ORDER BY id")
         assert cursor.fetchall() == (("a",), ("new",))
     expect(tab.cell(0, 1)).to_have_text("1.2345678")
+    tab.open("data", db="d", table="t", tab="structure").sees("CREATE TABLE `t`")
     for screen in ("data", "home", "history", "trust"):
         tab.open(screen).sees("so it has no history, undo or proofs")
     for screen in ("home", "activity", "backups", "access"):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -50,6 +51,36 @@ def test_commits_name_tables_rows_and_definitions_newest_first(server: Server) -
     assert commits(server, 2, "a", "t") == [("t", 7, 0), ("t", 3000, 0)]
     assert commits(server, 9, "a", "t", "nobody") == []
     assert len(commits(server, 9, "a", "t", "root")) == 3
+
+
+def test_a_table_keeps_its_commits_through_a_rename_and_their_changes_end_with_them(server: Server) -> None:
+    run(
+        server, "r", "CREATE TABLE t (id INT)", "INSERT INTO t VALUES (1), (2)", "INSERT INTO t VALUES (3)", "RENAME TABLE t TO u"
+    )
+    assert commits(server, 9, "r", "u") == [("u", 0, 1), ("t", 1, 0), ("t", 2, 0), ("t", 0, 1)]
+    time = str(server.query("CALL fauna.commits(9, 'r', 'u')")[3][1])
+    position = server.query("SELECT position FROM fauna.changes WHERE time = %s", (time,))[0][0].partition(".")[0] + ".0"
+    assert len(server.query("CALL fauna.changes(%s, 9, 0, NULL, %s)", (position, time))) == 2
+
+
+@pytest.mark.parametrize(
+    ("held", "wanted", "kind"),
+    [
+        ("SELECT * FROM t FOR UPDATE", "DELETE FROM t", "row"), ("SELECT * FROM t FOR UPDATE", "ALTER TABLE t ADD n INT", "row"),
+        ("LOCK TABLES t READ", "DELETE FROM t", "table"), ("DO GET_LOCK('job', 0)", "DO GET_LOCK('JOB', 300)", "named"),
+    ],
+)  # fmt: skip
+def test_lock_waits_name_the_holder(server: Server, held: str, wanted: str, kind: str) -> None:
+    run(server, "w", "CREATE OR REPLACE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+    with server.connect(database="w") as waiter, ThreadPoolExecutor() as threads:
+        with server.connect(database="w") as holder:
+            holder.begin()
+            holder.cursor().execute(held)
+            waiting = threads.submit(waiter.cursor().execute, wanted)
+            expected = ((waiter.thread_id(), holder.thread_id(), kind),)
+            until(lambda: server.query("CALL fauna.lock_waits()") == expected, "the wait is not listed")
+        waiting.result()
+    assert not server.query("CALL fauna.lock_waits()")
 
 
 def test_pages_list_every_transaction_once(server: Server) -> None:

@@ -169,8 +169,10 @@ export function Grid(props: Props) {
       const [down, right] = cursor || command ? moves[event.key] : [0, 0];
       setCursor({ row: clamp(at.row + down, count), column: clamp(at.column + right, columns.length) });
     } else if (!cursor) return;
-    else if (event.key === "Enter" && event.altKey && cell?.link) (props.onFollow?.(at), (location.hash = cell.link));
-    else if ((event.key === "Enter" && !command) || event.key === "F2") props.onActivate(at);
+    else if (event.key === "Enter" && event.altKey && cell?.link) {
+      props.onFollow?.(at);
+      location.hash = cell.link;
+    } else if ((event.key === "Enter" && !command) || event.key === "F2") props.onActivate(at);
     else if (event.key === " " && props.onOpenRow) props.onOpenRow(at.row);
     else if (command && event.key === "c" && cell) cell.fullBytes === undefined ? copy(cell.value ?? "") : props.onActivate(at);
     else if (event.key.length === 1 && !command && !event.altKey) props.onActivate(at, event.key);
