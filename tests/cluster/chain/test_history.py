@@ -257,7 +257,7 @@ def test_flashback(client, key):
     assert (rows(client, "SELECT * FROM t"), rows(client, "SELECT * FROM c")) == (before, [(1,), (2,)])
 
 
-def undo_random_mistakes(client, seeds: range) -> None:
+def undo_random_mistakes(client, seeds: range, reshard=lambda: None) -> None:
     def ask(sql: str):
         try:
             return run(client, sql)
@@ -269,8 +269,8 @@ def undo_random_mistakes(client, seeds: range) -> None:
             return bool(run(client, f"SELECT COUNT(*) FROM {table} FOR SYSTEM_TIME AS OF NOW(6)"))
         return False
 
-    undo_mistakes(ask, seeds, lambda: None, lambda table: until(lambda: is_copied(table), "a copy has not ended"))
-    assert problems(client) == []
+    undo_mistakes(ask, seeds, reshard, lambda table: until(lambda: is_copied(table), "a copy has not ended"))
+    _await_copies(client)  # until verification finds nothing
 
 
 def test_random_mistakes_are_undone(client):
@@ -281,6 +281,18 @@ def test_random_mistakes_are_undone(client):
 @pytest.mark.parametrize("first", range(0, case_count(250), 25))
 def test_many_random_mistakes_are_undone(client, first):
     undo_random_mistakes(client, range(1000 + first, 1025 + first))
+
+
+@pytest.mark.long
+@pytest.mark.timeout(900)
+def test_random_mistakes_are_undone_after_resharding():
+    def add_shard() -> None:
+        cluster.run("add-shard")
+        _await_copies(client)
+
+    with started(1, 2) as cluster, cluster.connect() as client:
+        run(client, "CREATE DATABASE shop", "USE shop")
+        undo_random_mistakes(client, range(500, 525), add_shard)
 
 
 @pytest.mark.long

@@ -5,6 +5,8 @@ In these statements `w` is a row before the commit, `m` the row as the commit ma
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from fauna.catalog.schema import Column
 from fauna.catalog.sqlite.columns import column_collation
 from fauna.session.flashback.undo import ROW_ID, Undo, all_of, any_of, is_unknown_sql, same
@@ -24,13 +26,15 @@ def changed(column: Column) -> str:
 
 def is_automatic(undo: Undo, column: Column) -> str:
     """Return the condition that a cell only records the time of the commit's other changes."""
+    if not column.on_update_now:
+        return "0"
     others = [each for each in undo.then.columns if not (each.on_update_now or each.generated) and each.number != column.number]
-    return any_of(map(changed, others)) if column.on_update_now else "0"
+    return any_of(map(changed, others))
 
 
 def unchanged(undo: Undo) -> str:
     """Return the query for the `n` of updated rows that have nothing to restore: only a dropped column differs, for example."""
-    is_kept = all_of(f"(NOT {changed(column)} OR {is_automatic(undo, column)})" for column in undo.cells)
+    is_kept = all_of(f"(NOT {changed(column)} OR {is_automatic(undo, column)})" for column in undo.cells.values())
     return f"SELECT n FROM {undo.was} AS w JOIN {undo.made} AS m USING (n) WHERE {is_kept}"
 
 
@@ -55,14 +59,14 @@ def deciding(undo: Undo, *, skips: bool, misses_are_conflicts: bool) -> list[str
     conflict = (
         f"CASE WHEN w.n IS NULL THEN iif(t.id IS NULL, {int(misses_are_conflicts)}, NOT {same(whole, 't', 'm')}) "
         f"WHEN m.n IS NULL THEN t.id NOT NULL AND NOT {same(whole, 't', 'w')} "
-        f"ELSE t.id IS NULL OR {any_of(clashes(undo, column) for column in undo.cells)} END"
+        f"ELSE t.id IS NULL OR {any_of(clashes(undo, column) for column in undo.cells.values())} END"
     )
     is_whole, may_write = "(m.n IS NULL OR t.id IS NULL)", "NOT p.conflict" if skips else "1"
     values = [f"iif({is_whole}, w.{each.physical}, {_restored(undo, each, skips)})" for each in undo.columns]
     applies = (
         f"CASE WHEN w.n IS NULL THEN t.id NOT NULL AND {may_write} "
         f"WHEN {is_whole} THEN (t.id IS NULL OR p.conflict) AND {may_write} "
-        f"ELSE NOT {same([column.physical for column in undo.cells], 'x', 't')} END"
+        f"ELSE NOT {same(undo.cells, 'x', 't')} END"
     )
     collated = ", ".join([each.physical + column_collation(each) for each in undo.columns])  # generated columns compare them
     return [
@@ -80,7 +84,7 @@ def _restored(undo: Undo, column: Column, skips: bool) -> str:
     was, made, now = (f"{alias}.{column.physical}" for alias in "wmt")
     if column.generated:
         return was  # see `computing`
-    if column not in undo.cells:
+    if column.physical not in undo.cells:
         return now
     restores = f"{now} IS {made}" if skips else changed(column)
     if column.on_update_now:
@@ -106,9 +110,22 @@ def numbering(undo: Undo, column: Column, highest: int) -> str:
     return f"UPDATE {undo.target} AS x SET {name} = {highest} + r.number FROM ({numbered}) AS r WHERE r.n = x.n"
 
 
+def restored_rows(undo: Undo) -> str:
+    """Return the query for the rows of the plan that are as before the commit, at least in one cell."""
+    is_back = any_of(f"{changed(column)} AND t.{name} IS w.{name}" for name, column in undo.cells.items())
+    return f"SELECT 1 FROM {joined(undo)} WHERE NOT p.conflict OR w.n NOT NULL AND m.n NOT NULL AND t.id NOT NULL AND {is_back}"
+
+
+def differing_rows(undo: Undo, names: Sequence[str]) -> str:
+    """Return the query for the rows that the plan inserts, deletes, or changes in one of these columns."""
+    is_kept = same(names, "t", "x") if set(names) <= set(undo.names) else "0"
+    source = f"{undo.plan} AS p LEFT JOIN {undo.found} AS t ON t.id = p.t LEFT JOIN {undo.target} AS x ON x.n = p.n"
+    return f"SELECT 1 FROM {source} WHERE p.applies AND (t.id IS NULL OR x.n IS NULL OR NOT {is_kept})"
+
+
 def expected(undo: Undo, names: list[str]) -> str:
     """Return the select list of the present row, with the commit's values in the cells that conflict."""
-    cells, whole = {column.physical: column for column in undo.cells}, set(compared(undo))
+    cells, whole = undo.cells, set(compared(undo))
     values = []
     for name in names:
         of_update = clashes(undo, cells[name]) if name in cells else "0"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
 from fauna.catalog.foreign_keys import is_self_reference
@@ -19,8 +19,13 @@ from fauna.sql.distribute.place import spread_keys
 if TYPE_CHECKING:
     from fauna.session.state import State
 
+HasChanged = Callable[[Table, Sequence[str]], bool]
+"""Tells whether a table may have other values in the named columns.  Checking a key reads its whole tables."""
 
-def check_constraints(session: State, transaction: Transaction, tables: Sequence[Table]) -> None:
+
+def check_constraints(
+    session: State, transaction: Transaction, tables: Sequence[Table], has_changed: HasChanged = lambda table, columns: True
+) -> None:
     """Raise error 1452 if a row has no parent, 1526 if it has no partition, or 1062 if two shards share a unique value.
 
     As for any write, foreign keys are not checked under `foreign_key_checks = 0`.
@@ -31,11 +36,14 @@ def check_constraints(session: State, transaction: Transaction, tables: Sequence
         if session.remote is None:  # MariaDB checks partitions itself
             _check_partitions(session, transaction, each)
         for key in each.foreign_keys:
-            keys[each.id, key.number] = (each, key)
+            if has_changed(each, key.columns):
+                keys[each.id, key.number] = (each, key)
         for child, key in catalog.children_of(each):
-            keys[child.id, key.number] = (child, key)
+            if has_changed(each, key.ref_columns):
+                keys[child.id, key.number] = (child, key)
         for spread in spread_keys(COMPILER, catalog, each):
-            cross_shard_keys.find_duplicate(session, transaction, catalog, each, spread)
+            if has_changed(each, spread.columns):
+                cross_shard_keys.find_duplicate(session, transaction, catalog, each, spread)
     for child, key in keys.values() if session.variables.values["foreign_key_checks"] else ():
         parent = child if is_self_reference(child, key) else catalog.referenced_by(key)
         if isinstance(parent, Table):

@@ -10,6 +10,7 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from fauna.catalog.expressions import names_in
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.type_changes import changes_between
 from fauna.ddl.ddl_work import DdlWork
@@ -25,6 +26,7 @@ from fauna.sqltypes import Stored
 if TYPE_CHECKING:
     from fauna.session.state import State
 
+_UNKNOWN: Final = "unknown_(NULL)"
 _STOPS: Final = (1021, 1041, 1317, 1969)  # errors that say nothing about a value
 
 
@@ -39,8 +41,8 @@ class _Form(NamedTuple):
 def convert(session: State, undo: Undo) -> None:
     """Give `was` and `made` today's columns, and set the undo's `cells` and `opaque`."""
     had = {name for _, name, *_ in undo.space.rows(f"PRAGMA table_info({undo.was})")}
-    forms = {column.physical: _forms(undo.definitions, column.number) for column in undo.columns}
-    undo.cells = [column for column in undo.written if column.physical in had and forms[column.physical][0].place == 0]
+    forms = _forms(undo.definitions)
+    undo.cells = {each.physical: each for each in undo.written if each.physical in had and forms[each.physical][0].place == 0}
     for table in (undo.was, undo.made):
         for name in [name for name in undo.names if name not in had]:
             undo.space.run(f"ALTER TABLE {table} ADD COLUMN {name}")
@@ -48,13 +50,18 @@ def convert(session: State, undo: Undo) -> None:
     for column in undo.columns if len(undo.definitions) > 1 else ():
         own = forms[column.physical]
         if not column.generated:
-            steps += [*[(None, own[0])] * (own[0].place > 0), *pairwise(own)]
+            steps += [(None, own[0])] if own[0].place else []
+            steps += pairwise(own)
         elif own[0].place or len(own) > 1 or own[0].column.generated != column.generated:
-            undo.opaque.add(column.physical)
+            steps.append((None, _Form(len(undo.definitions), undo.table, column)))
+    steady = {name for name, column in undo.cells.items() if len(forms[name]) == 1 and not column.secret}
     undo.space.define("unknown_", unknown)
     with using(StatementContext(strict=True, storing=True, session=current().session)):
-        for earlier, later in sorted(steps, key=lambda step: (step[1].place, step[0] is None)):  # defaults read other columns
-            _take(session, undo, earlier, later)
+        for earlier, later in sorted(steps, key=lambda step: step[1].place):
+            name = later.column.physical
+            sql = _added(session, undo, later, steady) if earlier is None else _converted(session, undo, earlier, later)
+            for table in (undo.was, undo.made) if sql != name else ():
+                _assign(undo, table, name, sql)
 
 
 def generate(session: State, undo: Undo) -> None:
@@ -76,15 +83,16 @@ def _stored_form(column: Column) -> object:
     return column.sql_type, column.declared, column.secret, column.type_changes, is_stored(column)
 
 
-def _forms(definitions: Sequence[Table], number: int) -> list[_Form]:
-    """Return the forms that a column has had, without those that a later FLASHBACK has taken back."""
-    forms: list[_Form] = []
+def _forms(definitions: Sequence[Table]) -> dict[str, list[_Form]]:
+    """Return the forms that each column has had, without those that a later FLASHBACK has taken back."""
+    found: dict[str, list[_Form]] = {}
     for place, table in enumerate(definitions):
-        for column in [each for each in table.columns if each.number == number]:
+        for column in table.columns:
+            forms = found.setdefault(column.physical, [])
             forms.append(_Form(place, table, column))
-            first = next(at for at, each in enumerate(forms) if _stores_alike(each, forms[-1]))
+            first = next((at for at, each in enumerate(forms[:-1]) if _stores_alike(each, forms[-1])), len(forms))
             del forms[first + 1 :]
-    return forms
+    return found
 
 
 def _stores_alike(one: _Form, other: _Form) -> bool:
@@ -98,38 +106,40 @@ def _keeps_secret(earlier: _Form, later: _Form) -> bool:
     return earlier.column.secret == later.column.secret
 
 
-def _take(session: State, undo: Undo, earlier: _Form | None, later: _Form) -> None:
-    """Convert one column by one step, or fill a column that was added."""
+def _added(session: State, undo: Undo, form: _Form, steady: set[str]) -> str:
+    """Return the SQL for the value of an added column.  steady: the columns whose values a default may read."""
+    table, column = form.table, form.column
+    if column.default_expr or column.auto_increment or column.secret or column.generated:
+        undo.opaque.add(column.physical)
+    if column.auto_increment:
+        return "NULL"  # see `cells.numbering`
+    if column.secret and column.nullable and column.default is None and not column.default_expr:
+        return "NULL"
+    work = _work(session, "")
+    read = map(table.column, names_in(work.context.parse_expression(column.default_expr))) if column.default_expr else ()
+    if column.secret or column.generated or any(each is not None and each.physical not in steady for each in read):
+        return _UNKNOWN
+    return rebuilt_value(work, table, table, column, {})
+
+
+def _converted(session: State, undo: Undo, earlier: _Form, later: _Form) -> str:
+    """Return the SQL that takes a column's value from one form to the next."""
     name, column = later.column.physical, later.column
-    if earlier is not None and not is_stored(earlier.column) or not is_stored(column) or earlier is None and column.generated:
+    if not is_stored(earlier.column) or not is_stored(column):
         undo.opaque.add(name)
-        sql = "unknown_(NULL)"
-    elif earlier is None:
-        if column.default_expr or column.auto_increment or column.secret:
-            undo.opaque.add(name)
-        is_secret = column.secret and (column.has_default and column.default is not None or not column.nullable)
-        if column.auto_increment or column.secret and not column.default_expr and not is_secret:
-            return  # NULL, which `cells.numbering` replaces in an AUTO_INCREMENT column
-        sql = "unknown_(NULL)" if column.secret else _expression(session, None, later)
-    elif not _keeps_secret(earlier, later):  # hashing and encrypting again would make keys, and not give the stored values
+        return _UNKNOWN
+    if not _keeps_secret(earlier, later):  # hashing and encrypting again would make keys, and not give the stored values
         undo.opaque.add(name)
-        sql = f"iif({name} IS NULL, NULL, unknown_({name}))"
-    elif (sql := _expression(session, earlier, later)) == name:
-        return
-    for table in (undo.was, undo.made):
-        _assign(undo, table, name, sql)
+        return f"iif({name} IS NULL, NULL, unknown_({name}))"
+    work = _work(session, next((change.time_zone for change in changes_between(earlier.column, column)), ""))
+    lenient = replace(column, nullable=True, auto_increment=False)  # NULL is refused only if it has to be written
+    return rebuilt_value(work, earlier.table, later.table, lenient, {column.number: earlier.column})
 
 
-def _expression(session: State, earlier: _Form | None, later: _Form) -> str:
-    context, column = ddl_context(session), replace(later.column, auto_increment=False)
-    context = replace(context, sql_mode=context.sql_mode | {"STRICT_ALL_TABLES"})
-    if earlier is None:
-        work = DdlWork(session.storage.catalog, context)
-        return rebuilt_value(work, later.table, later.table, column, {})
-    for change in changes_between(earlier.column, column)[-1:]:
-        context = replace(context, time_zone=change.time_zone)
-    work, before = DdlWork(session.storage.catalog, context), {column.number: earlier.column}
-    return rebuilt_value(work, earlier.table, later.table, replace(column, nullable=True), before)
+def _work(session: State, time_zone: str) -> DdlWork:
+    context = ddl_context(session)
+    context = replace(context, sql_mode=context.sql_mode | {"STRICT_ALL_TABLES"}, time_zone=time_zone or context.time_zone)
+    return DdlWork(session.storage.catalog, context)
 
 
 def _assign(undo: Undo, table: str, name: str, sql: str) -> None:

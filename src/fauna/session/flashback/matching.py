@@ -46,7 +46,8 @@ def match(session: State, undo: Undo, present: PresentRows) -> None:
             undo.space.run(f"DELETE FROM {table} WHERE n IN (SELECT n FROM {undo.plan})")
     undo.measure(undo.made)
     undo.measure(undo.was)
-    known = {column.physical: column for column in undo.columns if _is_known(undo, column.physical)}
+    had = {column.physical for column in undo.then.columns} - undo.opaque
+    known = {column.physical: column for column in undo.columns if column.physical in had}
     former = undo.key_of(undo.then)
     kept = [(known[column.physical], length) for column, length in former if column.physical in known]
     if undo.has_no_key:
@@ -58,17 +59,13 @@ def match(session: State, undo: Undo, present: PresentRows) -> None:
     elif kept and len(kept) == len(former):
         _by_scan(undo, present, kept)
     else:
-        _by_values(undo, present, [column.physical for column in undo.cells if column.physical in known])
+        _by_values(undo, present, [name for name in undo.cells if name in known])
     undo.measure(undo.found)
     if len(undo.definitions) > 1:
         claimed = f"SELECT t FROM {undo.plan} WHERE t NOT NULL AND n IN (SELECT n FROM {undo.made})"
         undo.space.run(f"UPDATE {undo.plan} SET t = NULL WHERE n NOT IN (SELECT n FROM {undo.made}) AND t IN ({claimed})")
         if undo.value(f"SELECT 1 FROM {undo.plan} WHERE t NOT NULL GROUP BY t HAVING count(*) > 1 LIMIT 1"):
             raise _not_identified(undo)
-
-
-def _is_known(undo: Undo, name: str) -> bool:
-    return name not in undo.opaque and any(column.physical == name for column in undo.then.columns)
 
 
 def _deleted(undo: Undo) -> str:
@@ -124,7 +121,7 @@ def _without_reused_ids(session: State, undo: Undo) -> None:
     """Forget the matches of rows that were deleted, and whose ids other rows have taken.
 
     A row is still the same if it came back as it was deleted, or is as the commit has left it."""
-    differing = f"NOT {same([column.physical for column in undo.cells], 't', 'm')}"
+    differing = f"NOT {same(undo.cells, 't', 'm')}"
     rows = f"FROM {undo.plan} AS p JOIN {undo.made} AS m USING (n) JOIN {undo.found} AS t ON t.id = p.t WHERE {differing}"
     [(lowest, highest)] = undo.space.rows(f"SELECT min(m.{ROW_ID}), max(m.{ROW_ID}) {rows}")
     if lowest is None:

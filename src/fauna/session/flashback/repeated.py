@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from fauna.catalog.schema import Column, Table
+from fauna.catalog.schema import Table
 from fauna.catalog.sqlite.columns import ROWID
 from fauna.catalog.sqlite.row_versions import Layout
 from fauna.clock import shown
@@ -56,21 +56,17 @@ class Sample:
     def forms(self, n: int, table: Table) -> tuple[_Values | None, _Values | None]:
         """Return a row before and after the commit, in those columns of a definition whose form is of then or of today."""
         undo, found = self.undo, []
-        cells_of = {column.physical for column in undo.cells} | set(key_names(undo.key_of(undo.then)))
+        wanted = {*undo.cells, *key_names(undo.key_of(undo.then))}
+        columns = {each.physical: each for each in table.columns if each.physical in wanted}
         for tables in zip((undo.was, undo.made), self._unconverted, strict=True):
             values: _Values = {}
             for definition, source in zip((undo.table, undo.then), tables, strict=True):
-                alike = {each.physical: each for each in definition.columns if each.physical in cells_of}
-                names = [each.physical for each in table.columns if each.physical in alike]
-                names = [ROW_ID, *[name for name in names if has_form_of(alike[name], _column(table, name))]]
-                for row in undo.space.rows(f"SELECT {listed(names, 'r')} FROM {source} AS r WHERE n = {n}"):
+                alike = [each for each in definition.columns if each.physical in columns]
+                names = [ROW_ID, *[each.physical for each in alike if has_form_of(each, columns[each.physical])]]
+                for row in undo.space.rows(f"SELECT {listed(names, 'r')} FROM {source} AS r WHERE n = ?", (n,)):
                     values |= zip(map(stored_name, names), row, strict=True)
             found.append(values or None)
         return found[0], found[1]
-
-
-def _column(table: Table, name: str) -> Column:
-    return next(column for column in table.columns if column.physical == name)
 
 
 class _Reversal(NamedTuple):
@@ -123,12 +119,9 @@ def pass_over_returned_rows(session: State, sample: Sample) -> None:
 
 def must_have_work(undos: Sequence[Undo]) -> None:
     """Raise error 1020 if some rows are as they were before the commit, and there is no other that the undo would change."""
-    has_work, has_restored = (
-        any(undo.value(f"SELECT 1 FROM {undo.plan} WHERE {condition} LIMIT 1") for undo in undos)
-        for condition in ("applies", "NOT conflict")
-    )
-    if has_restored and not has_work:
-        raise error("ALREADY_UNDONE", undos[0].name, ": no row is left to restore")
+    if not any(undo.value(f"SELECT 1 FROM {undo.plan} WHERE applies LIMIT 1") for undo in undos):
+        if any(undo.value(f"{cells.restored_rows(undo)} LIMIT 1") for undo in undos):
+            raise error("ALREADY_UNDONE", undos[0].name, ": no row is left to restore")
 
 
 def _stands(session: State, reversals: set[int]) -> bool:

@@ -102,7 +102,7 @@ def _digest(undo: Undo, rows: str) -> bytes:
         is_kept = f"{now} IS {target} COLLATE BINARY"
         if column.on_update_now:
             is_kept += f" OR w.n NOT NULL AND m.n NOT NULL AND {cells.is_automatic(undo, column)}"
-        is_made_up = column not in undo.cells and column.physical in undo.opaque  # such as a new UUID
+        is_made_up = column.physical not in undo.cells and column.physical in undo.opaque  # such as a new UUID
         values += [f"iif({is_kept}, NULL, {each})" for each in ([now] if is_made_up else [now, target])]
     hashed = hashlib.sha256()
     for first in range(0, len(values), _SELECTED_MAX):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import marshal
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
+from itertools import batched
 from typing import Any, Final, cast
 
 from fauna.catalog.schema import Table
@@ -24,6 +25,7 @@ from fauna.shard.sqlite_files import connect_to_scratch
 from fauna.sqltypes import Row, Stored, from_unsigned
 
 _REQUEST_CHARACTERS: Final = 1 << 18
+_DELETED_AT_ONCE: Final = 512
 Change = tuple[Row | None, Row | None]
 """The current and the earlier form of a row; None if it is absent."""
 
@@ -151,8 +153,10 @@ class ShardRows:
         def added() -> Iterator[Row]:
             return (row for _, row in changes if row)
 
-        self._send(layout.delete(self.key(row)) for row, _ in changes if row)
-        self._send(layout.insert([layout.row_text(cast(Any, self._values(row)))]) for row in added())
+        for keys in batched((self.key(row) for row, _ in changes if row), _DELETED_AT_ONCE, strict=False):
+            self._branch.send(layout, [f"DELETE FROM {layout.name} WHERE {layout.any_of(keys)}"], strict=False)
+        for texts in _in_requests(layout.row_text(cast(Any, self._values(row))) for row in added()):
+            self._branch.send(layout, [layout.insert(texts)], strict=False)
         if (advice := _inexact_values(layout.table)) and any(self.current(row) != row for row in added()):
             raise unsupported(f"FLASHBACK that would not restore a row of {layout.table.name} exactly; {'; '.join(advice)}")
         if layout.table.auto_column is not None and isinstance(self._transaction, ShardedTransaction):
@@ -162,13 +166,14 @@ class ShardRows:
         if self._branch.notes_keys:
             raise unsupported("FLASHBACK while rows are moving between shards; try again when the move has finished")
 
-    def _send(self, statements: Iterable[str]) -> None:
-        batch, size = [], 0
-        for statement in statements:
-            batch.append(statement)
-            size += len(statement)
-            if size > _REQUEST_CHARACTERS:
-                self._branch.send(self._layout, batch, strict=False)
-                batch, size = [], 0
-        if batch:
-            self._branch.send(self._layout, batch, strict=False)
+
+def _in_requests(texts: Iterable[str]) -> Iterator[list[str]]:
+    batch, size = [], 0
+    for text in texts:
+        batch.append(text)
+        size += len(text)
+        if size > _REQUEST_CHARACTERS:
+            yield batch
+            batch, size = [], 0
+    if batch:
+        yield batch

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
+from functools import partial
 from typing import TYPE_CHECKING
 
 from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
@@ -64,11 +65,11 @@ def _undo_rows(session: State, statement: ast.FlashbackTransaction, commit: Comm
             session.watch.progress = "Restoring rows", round(100 * done / len(parts), 3)
             present.exchange()
         count = sum([reporting.count(undo, "applies") for undo in undos])
-        check_constraints(session, own, tables)
+        check_constraints(session, own, tables, partial(_has_changed, undos))
         if preview is None and session.remote is None:
             advance_counters(session, own, tables)
     result = finish(session, count, preview)
-    if preview is None:
+    if preview is None and count:
         history_of(session).undone.put(commit.time_us, True)
     return result
 
@@ -127,6 +128,12 @@ def _compute(session: State, undo: Undo, present: PresentRows) -> None:
         undo.space.run(cells.numbering(undo, auto, present.highest(auto.physical)))
     if any(column.generated for column in undo.columns):
         later_columns.generate(session, undo)
+
+
+def _has_changed(undos: Sequence[Undo], table: Table, columns: Sequence[str]) -> bool:
+    undo = next(each for each in undos if each.table.id == table.id)
+    names = [column.physical if column is not None else "" for column in map(table.column, columns)]
+    return bool(undo.value(f"{cells.differing_rows(undo, names)} LIMIT 1"))
 
 
 def _previewed(statement: ast.FlashbackTransaction, undos: Sequence[Undo]) -> Preview | None:

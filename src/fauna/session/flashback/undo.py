@@ -38,7 +38,7 @@ class Undo:
 
     name         the commit's name, for messages
     definitions  those of the table from the commit until today
-    cells        today's columns that the commit may have assigned
+    cells        today's columns that the commit may have assigned, by physical name
     opaque       the physical names of today's columns whose values after the commit cannot be derived
     row_bytes    the size of the largest row so far
     """
@@ -48,7 +48,7 @@ class Undo:
     time_us: int
     definitions: Sequence[Table]
     on_cluster: bool
-    cells: list[Column] = field(default_factory=list)
+    cells: dict[str, Column] = field(default_factory=dict)
     opaque: set[str] = field(default_factory=set)
     row_bytes: int = 0
 
@@ -92,7 +92,7 @@ class Undo:
         sizes = chained("+", [f"ifnull(octet_length({name}), 0)" for name in self.names])
         self.row_bytes = max(self.row_bytes, self.value(f"SELECT max({sizes}) FROM {table}") or 0)
 
-    def batches(self, sql: str) -> Iterator[Sequence[tuple[Any, ...]]]:
+    def batches(self, sql: str) -> Iterator[tuple[tuple[Any, ...], ...]]:
         """Yield the rows of a query in batches that fit in memory and in one statement."""
         width = len(self.names) + len(self.table.dropped_columns) + 1
         size = min(_BATCH_ROWS, _BATCH_VALUES // width, _BATCH_BYTES // (self.row_bytes + 1))
