@@ -115,7 +115,35 @@ def flashback(data: Path, rows: int) -> Figures:
             yield f"FLASHBACK {kind}, against its UPDATE", undo_s / update_s, "times"
 
 
-PARTS: Final = {part.__name__: part for part in (updated, beside, flashback)}
+def rebuild(data: Path, rows: int) -> Figures:
+    """A table with a second index is forked, brought back from DROP, and given a dropped column back after later work."""
+    with database.connect(path=data, database="bench") as db:
+        db.execute(TABLE.format("t"))
+        db.execute("CREATE INDEX by_n ON t (n)")
+        db.execute(f"INSERT INTO t SELECT seq, seq % 1000, MD5(seq) FROM seq_1_to_{rows}")
+        db.execute("CREATE DATABASE other")
+        db.execute("CREATE TABLE other.t LIKE t")
+        db.query("CALL fauna.compact()")  # so that packing is not counted in what follows
+        copy_s = cpu_s(lambda: db.execute("INSERT INTO other.t SELECT * FROM t"))
+        yield "INSERT … SELECT", copy_s, "s"
+        steps = {
+            "FORK DATABASE bench TO fork": (),
+            "FLASHBACK TABLE t": ("DROP TABLE t",),
+            "FLASHBACK TRANSACTION of DROP COLUMN": (
+                "ALTER TABLE t DROP COLUMN v",
+                "SET @c = @@last_commit",
+                "UPDATE t SET n = 1 LIMIT 9",
+            ),
+        }
+        for what, preparing in steps.items():
+            for sql in (*preparing, "CALL fauna.compact()"):
+                db.execute(sql)
+            sql = f"FLASHBACK TRANSACTION '{db.query('SELECT @c').scalar()}'" if "TRANSACTION" in what else what
+            yield f"{what}, against INSERT … SELECT", cpu_s(partial(db.execute, sql)) / copy_s, "times"
+            assert db.query("SELECT COUNT(v) FROM t").scalar() == rows
+
+
+PARTS: Final = {part.__name__: part for part in (updated, beside, flashback, rebuild)}
 
 
 def main() -> None:

@@ -71,6 +71,48 @@ def test_commands(run: Run, tmp_path: Path) -> None:
     assert '"n": 0' in shell.stdout, shell.stderr[-3000:]
 
 
+BAD_MIGRATION = """
+import importlib
+from decimal import Decimal
+from pathlib import Path
+from django.core.management import call_command
+from django.db import connection
+
+def sql(text):
+    with connection.cursor() as cursor:
+        cursor.execute(text)
+        return list(cursor.fetchall()) if cursor.description else []
+
+def migration(name, dependencies, operations):
+    Path(f"shop/migrations/{name}.py").write_text(
+        f"from django.db import migrations as m, models as f\\nclass Migration(m.Migration):\\n"
+        f"    dependencies = {dependencies}\\n    operations = [{operations}]\\n"
+    )
+    importlib.invalidate_caches()
+
+Path("shop/migrations").mkdir()
+Path("shop/migrations/__init__.py").touch()
+fields = '("note", f.CharField(max_length=9)), ("price", f.DecimalField(max_digits=6, decimal_places=2))'
+migration("0001_initial", [], f'm.CreateModel("Item", [("id", f.AutoField(primary_key=True)), {fields}])')
+call_command("migrate", "shop", verbosity=0)
+sql("INSERT INTO shop_item (note, price) VALUES ('kept', 9.5)")
+[(before, database)] = sql("SELECT CAST(NOW(6) AS CHAR), DATABASE()")
+operations = 'm.RemoveField("Item", "note"), m.AlterField("Item", "price", f.IntegerField())'
+migration("0002_bad", [("shop", "0001_initial")], operations)
+call_command("migrate", "shop")
+sql(f"FLASHBACK DATABASE {database} TO TIMESTAMP '{before}'")
+assert sql("SELECT * FROM shop_item") == [(1, "kept", Decimal("9.50"))]
+call_command("migrate", "shop")
+assert sql("SELECT * FROM shop_item") == [(1, 10)]
+"""
+
+
+@embedded
+def test_a_migration_is_undone_and_runs_again(run: Run) -> None:
+    told = run("manage.py", "shell", "-c", BAD_MIGRATION)
+    assert told.returncode == 0 and told.stdout.count("Applying shop.0002_bad... OK") == 2, told.stderr[-3000:]
+
+
 @embedded
 def test_parallel_tests(run: Run, tmp_path: Path) -> None:
     assert run("manage.py", "makemigrations", "shop").returncode == 0

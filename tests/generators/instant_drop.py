@@ -58,6 +58,7 @@ class Comparison:
         self.log: list[str] = []
         self.values: dict[str, str] = {}
         self.times: list[tuple[str, str]] = []
+        self.since_alter: list[tuple[str, ...]] = []
 
     def both(self, sql: str, other: str = "") -> tuple[Any, Any]:
         self.log.append(sql)
@@ -129,10 +130,11 @@ class Comparison:
         result = self.same("ALTER TABLE t " + ", ".join(actions), view=lambda each: each[:2] if each[0] == "error" else each[1])
         self.counts["refused" if result[0] == "error" else "done"] += 1
         if result[0] != "error":
-            self.values = values
+            self.values, self.since_alter = values, []
 
     def look_back(self) -> None:
         self.times.append(tuple(str(rows[0][0]) for rows in self.both("SELECT NOW(6)")))
+        self.since_alter.append(self.times[-1])
         time.sleep(0.002)
         templates = [
             "SELECT * FROM t FOR SYSTEM_TIME AS OF '{}'",
@@ -141,7 +143,7 @@ class Comparison:
         for template in templates:
             self.same(*map(template.format, self.dice.choice(self.times)), view=_without_entry)
         if self.dice.random() < 0.3:
-            times = self.dice.choice(self.times[-4:])
+            times = self.dice.choice(self.since_alter[-4:])  # an earlier time would bring dropped columns back
             self.same(*map("FLASHBACK TABLE t TO TIMESTAMP '{}'".format, times), view=_without_entry)
         for sql in ("SELECT * FROM t", "SELECT * FROM log", "SHOW CREATE TABLE t", "CHECK TABLE t"):
             self.same(sql)

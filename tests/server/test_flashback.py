@@ -1,5 +1,7 @@
 """FLASHBACK on a real server."""
 
+import random
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
@@ -60,3 +62,27 @@ def test_flashbacks_of_different_rows_do_not_deadlock(shards):
         server.query(f"CREATE TABLE d.t (id INT PRIMARY KEY, n INT) SELECT seq id, 0 n FROM d.seq_1_to_{CLIENTS}")
         list(pool.map(play, range(1, CLIENTS + 1)))
         assert list(server.query("SELECT MIN(n), MAX(n) FROM d.t")) == [(0, 0)]
+
+
+@pytest.mark.parametrize(("shards", "kills"), [("3", 2), *[pytest.param(each, 25, marks=pytest.mark.long) for each in "13"]])
+def test_a_kill_leaves_a_fork_whole_or_absent(shards, kills):
+    rows, dice = 20_000, random.Random(kills)
+    with faunadb.start("--shards", shards) as server, ThreadPoolExecutor(1) as pool:
+        server.query("CREATE DATABASE d")
+        for name in "ab":
+            server.query(
+                f"CREATE TABLE d.{name} (id INT PRIMARY KEY, v CHAR(32)) SELECT seq id, MD5(seq) v FROM d.seq_1_to_{rows}"
+            )
+        began_s = time.monotonic()
+        server.query("FORK DATABASE d TO f")
+        took_s = time.monotonic() - began_s
+        for _ in range(kills):
+            server.query("DROP DATABASE IF EXISTS f")
+            forking = pool.submit(server.query, "FORK DATABASE d TO f")
+            time.sleep(dice.uniform(0.3, 1.1) * took_s)
+            server.kill()
+            is_acknowledged = forking.exception() is None
+            server.restart()
+            if is_acknowledged or server.query("SHOW DATABASES LIKE 'f'"):
+                assert server.query("SELECT COUNT(*) FROM f.a JOIN f.b USING (id, v)") == ((rows,),)
+        assert {row[0] for row in server.query("CALL fauna.verify()")} == {"ok"}

@@ -97,7 +97,7 @@ class CatalogChange:
     def _expect(self, old: LedgerTable, new: LedgerTable) -> None:
         """Remember the values that an ALTER TABLE keeps, if the ledger has all of them and can tell the rows apart."""
         state, names = self._state, {old.name, new.name}
-        is_emptied = any(state.effects.get(name) == EMPTIED for name in names)
+        is_emptied = any(state.effects.get(name) == EMPTIED for name in names) or old.table.created != new.table.created
         if self._is_whole or is_emptied or old.table == new.table or old.table.physical in state.copying or state.written:
             return
         before = {column.number: column for column in old.columns}

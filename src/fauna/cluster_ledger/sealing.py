@@ -10,7 +10,7 @@ from fauna.binlog.query import Query
 from fauna.catalog.schema import Sequence, Table, is_reserved
 from fauna.chain.encoding import RESHARDING
 from fauna.cluster.chain.commit_times import in_time_order
-from fauna.cluster.chain.schema import INCOMPLETE_BLOCKS, MOVING, MOVING_GAP, message_in
+from fauna.cluster.chain.schema import DDL_GAP, INCOMPLETE_BLOCKS, MOVING, MOVING_GAP, message_in
 from fauna.cluster.chain.stamp import CommitStamp
 from fauna.cluster.chain.windows import Window
 from fauna.cluster_ledger import commit_tags
@@ -86,7 +86,7 @@ class WindowSealer:
             if not state.phase:  # no catalog is going to follow
                 self._rows.request_copy(table)
             elif effect != ALTERED:
-                store.add_gap(table.id, self._rows.time_us, "a DDL statement was changing the table")
+                store.add_gap(table.id, self._rows.time_us, DDL_GAP)
 
     def _take_message(self, message: dict[str, Any]) -> None:
         if "rows" in message:

@@ -7,7 +7,7 @@ AFTER.  IF NOT EXISTS also finds what the statement drops.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -625,16 +625,33 @@ def rename_table(work: DdlWork, old: ast.TableName, new: ast.TableName) -> None:
     if not isinstance(relation, Table):
         work.put(replace(relation, schema=schema, name=new.name))
         return
-    prefix = f"{relation.name}_ibfk_"
-    own = tuple(
-        replace(key, name=f"{new.name}_ibfk_{key.name[len(prefix) :]}") if key.name.startswith(prefix) else key
-        for key in relation.foreign_keys
-    )
-    if schema != relation.schema:
-        policies.check_move(relation, work.catalog, work.context)
-    own_policies = policies.with_renamed_table(relation, new.name, work.catalog, work.context)
-    renamed = replace(triggers.with_renamed_table(relation, schema, new.name), schema=schema, name=new.name, foreign_keys=own)
-    renamed = replace(renamed, columns=moved_columns(relation, schema, work.context))
-    work.put(policies.with_policies(renamed, own_policies))
+    work.put(under_name(work, relation, schema, new.name))
     if not relation.temporary:
         work.catalog = foreign_keys.rename_in_references(work.catalog, (relation.schema, relation.name), (schema, new.name))
+
+
+def under_name(work: DdlWork, table: Table, schema: str, name: str) -> Table:
+    """Return a table as RENAME TABLE leaves it, apart from the foreign keys that refer to it."""
+    if (schema, name) == (table.schema, table.name):
+        return table
+    prefix = f"{table.name}_ibfk_"
+    own = tuple(
+        replace(key, name=f"{name}_ibfk_{key.name[len(prefix) :]}") if key.name.startswith(prefix) else key
+        for key in table.foreign_keys
+    )
+    if schema != table.schema:
+        policies.check_move(table, work.catalog, work.context)
+    own_policies = policies.with_renamed_table(table, name, work.catalog, work.context)
+    renamed = replace(triggers.with_renamed_table(table, schema, name), schema=schema, name=name, foreign_keys=own)
+    return policies.with_policies(replace(renamed, columns=moved_columns(table, schema, work.context)), own_policies)
+
+
+def with_column_names(work: DdlWork, table: Table, names: Mapping[int, str]) -> Table:
+    """Return a table as RENAME COLUMN leaves it.  `names` has the new names by column number."""
+    alteration = Alteration(work, table)
+    draft = alteration.draft
+    draft.columns = [replace(column, name=names.get(column.number, column.name)) for column in table.columns]
+    _apply_renames(alteration)
+    indexes = tuple([replace(index, parts=key.parts) for index, key in zip(table.indexes, draft.keys, strict=True)])
+    keys, checks = tuple(draft.foreign_keys), tuple(alteration.kept_checks)
+    return replace(draft.table, columns=tuple(draft.columns), indexes=indexes, foreign_keys=keys, checks=checks)

@@ -14,7 +14,7 @@ from fauna.parser import ast
 from fauna.sql.collation_clause import resolve
 
 
-def _check_name(work: DdlWork, name: str) -> None:
+def check_name(work: DdlWork, name: str) -> None:
     if is_reserved(name) and not work.context.of_server:
         raise error("DBACCESS_DENIED", *work.context.user, name)
     if not name or len(name) > NAME_MAX or name.endswith(" ") or "\0" in name:
@@ -22,7 +22,7 @@ def _check_name(work: DdlWork, name: str) -> None:
 
 
 def create_database(work: DdlWork, statement: ast.CreateDatabase) -> None:
-    _check_name(work, statement.name)
+    check_name(work, statement.name)
     generation, affected = 0, 1
     if work.catalog.database(statement.name) is not None:
         if statement.if_not_exists:
@@ -43,7 +43,7 @@ def alter_database(work: DdlWork, statement: ast.AlterDatabase) -> None:
     name = statement.name or work.context.database
     if name is None:
         raise error("NO_DB")
-    _check_name(work, name)
+    check_name(work, name)
     database = work.catalog.database(name)
     if database is None:
         raise error("BAD_DB", name)
@@ -55,7 +55,7 @@ def alter_database(work: DdlWork, statement: ast.AlterDatabase) -> None:
 
 
 def drop_database(work: DdlWork, statement: ast.DropDatabase) -> None:
-    _check_name(work, statement.name)
+    check_name(work, statement.name)
     if work.catalog.database(statement.name) is None:
         if not statement.if_exists:
             raise error("DB_DROP_EXISTS", statement.name)

@@ -5,7 +5,7 @@ The settings are in the catalog; the next value is the one row of s<id>(next, cy
 
 from __future__ import annotations
 
-from fauna.catalog.schema import Sequence, View
+from fauna.catalog.schema import ScriptLine, Sequence, View
 from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
 from fauna.parser import ast
@@ -31,9 +31,13 @@ def create_sequence(work: DdlWork, statement: ast.CreateSequence) -> None:
         work.drop(existing)
     sequence = _with_settings(statement, schema, work.new_id(), None)
     work.put(sequence)
-    work.script += [
+    work.script += create_storage(sequence, sequence.start, 0)
+
+
+def create_storage(sequence: Sequence, following: int, cycles: int) -> list[ScriptLine]:
+    return [
         (f"CREATE TABLE {sequence.physical} (next INTEGER NOT NULL, cycles INTEGER NOT NULL) STRICT", ()),
-        (f"INSERT INTO {sequence.physical}(next, cycles) VALUES (?, 0)", (sequence.start,)),
+        (f"INSERT INTO {sequence.physical}(next, cycles) VALUES (?, ?)", (following, cycles)),
     ]
 
 

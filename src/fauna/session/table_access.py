@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from fauna.access.privileges import RequiredPrivilege
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session.instance.table_locks import EVERYTHING, NO_TABLE, Accesses, TableKey
@@ -174,6 +176,32 @@ def request(
     )  # fmt: skip
     if wait is not None:
         _wait(session, wait)
+
+
+def must_hold_no_locks(session: State) -> None:
+    """Raise error 1192 under LOCK TABLES."""
+    held = session.table_locks.held_by(session.client.connection_id)
+    if held is not None and EVERYTHING not in held or session.remote is not None and session.remote.holds_table_locks:
+        raise error("LOCK_OR_ACTIVE_TRANSACTION")
+
+
+def await_writing(session: State, tables: Iterable[TableKey]) -> None:
+    """Block until no other session's lock keeps this one from writing these tables."""
+    _awaited(partial(_check, session, {NO_TABLE: True, **dict.fromkeys(tables, True)}))
+
+
+def await_reservation(session: State, tables: Iterable[TableKey]) -> None:
+    """Block until the session has a pending reservation that keeps others from writing these tables."""
+    _awaited(partial(request, session, dict.fromkeys(tables, False), reserving=True))
+
+
+def _awaited(attempt: Callable[[], None]) -> None:
+    while True:
+        try:
+            return attempt()
+        except MustWait as waiting:
+            with suppress(SqlError):  # the next attempt raises it
+                waiting.ticket.wait()
 
 
 def _wait(session: State, wait: TimedWait) -> NoReturn:

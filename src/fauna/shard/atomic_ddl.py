@@ -14,7 +14,7 @@ import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from fauna.catalog.schema import TEMPORARY_IDS, ScriptLine
+from fauna.catalog.schema import SHADOW_IDS, TEMPORARY_IDS, ScriptLine
 from fauna.chain.digest import with_digest, without_digest
 from fauna.errors import StartError
 from fauna.shard.shard import Shard, locked
@@ -51,14 +51,14 @@ def read_script(stored: str) -> dict[str, Any]:
 
 
 def of_other_shards(script: Sequence[ScriptLine]) -> list[ScriptLine]:
-    """Return the script without the lines for temporary tables, which exist only on the first shard."""
+    """Return the script without the lines for temporary tables, which exist only on the first shard. Shadows are on all."""
     return [(sql, params) for sql, params in script if not _is_temporary(sql, params)]
 
 
 def _is_temporary(sql: str, params: Sequence[Stored]) -> bool:
     numbers = [word[1:].split(".")[0] for word in sql.replace("(", " ").replace(",", " ").split() if word[:1] in ("t", "i")]
     ids = [int(number.split("_")[0]) for number in numbers if number.split("_")[0].isdigit()]
-    return any(each >= TEMPORARY_IDS for each in [*ids, *(value for value in params if isinstance(value, int))])
+    return any(TEMPORARY_IDS <= each < SHADOW_IDS for each in [*ids, *(value for value in params if isinstance(value, int))])
 
 
 def recover(shards: Sequence[Shard], time_of: Callable[[int], int] = lambda number: 0) -> None:

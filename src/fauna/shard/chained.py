@@ -69,8 +69,14 @@ class ChainedShard(Shard, Protocol):
         """Begin a shadow table. `terms` are those of its batches; `has_warned` tells whether a conversion has warned."""
         ...
 
-    def filled_shadow(self, plan: ShadowPlan, terms: TransactionOptions) -> FilledShadow:
-        """Begin a shadow table without a source. `terms` are those of its batches."""
+    def filled_shadow(self, plan: ShadowPlan, terms: TransactionOptions, after: FilledShadow | None = None) -> FilledShadow:
+        """Begin a shadow table without a source. `terms` are those of its batches.
+
+        after  the last shadow of the same statement, which is full"""
+        ...
+
+    def drop_left_shadows(self) -> None:
+        """Drop the shadow tables that a crash has left.  On a full disk they stay until the next start."""
         ...
 
     def disk_bytes(self) -> int:

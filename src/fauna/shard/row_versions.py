@@ -13,7 +13,7 @@ from fauna.catalog.sqlite.row_versions import Layout
 from fauna.clock import shown
 from fauna.errors import SqlError, error
 from fauna.shard.interrupt import Watch
-from fauna.sqltypes import Stored
+from fauna.sqltypes import Row, Stored
 
 Turn = tuple[int, tuple[Any, ...], int]
 """A time, a row, and 1 if a version with these values began then or -1 if one ended."""
@@ -122,6 +122,10 @@ class Past(Protocol):
 
     def can_rewind(self, name: str, time_us: int, watch: Watch | None) -> bool:
         """Return whether the changes after a time tell what a table's rows were, so that `CHANGED_SINCE` can be used."""
+        ...
+
+    def rows_at(self, name: str, time_us: int, columns: Sequence[str], watch: Watch | None) -> Iterator[Sequence[Row]] | None:
+        """Return the batches of a dropped table's rows, or None if they are better read with SQL.  Not on a cluster."""
         ...
 
     def index_bytes(self) -> dict[str, int]:

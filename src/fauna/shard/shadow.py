@@ -29,6 +29,8 @@ class ShadowPlan(NamedTuple):
     is_rebuild    it becomes the new table; otherwise only its indexes are kept, and pass to the source
     skipped       the statements of the DDL script, other than those of `create`, whose work the shadow has done
     rehearsal     statements that meet the errors of the script in its order, but write only tables that they create
+    rowid_at      the place of the rowid among the values that a `FilledShadow` is given, or -1 if SQLite assigns it
+    is_verbatim   those values are the whole stored row
     """
 
     id: int
@@ -41,6 +43,8 @@ class ShadowPlan(NamedTuple):
     is_rebuild: bool
     skipped: frozenset[str]
     rehearsal: tuple[str, ...]
+    rowid_at: int = -1
+    is_verbatim: bool = False
 
     @property
     def built(self) -> list[str]:

@@ -18,6 +18,7 @@ from fauna.catalog.lineage import Fate, continues, dropped, lineage, present_tab
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite import store
 from fauna.catalog.sqlite.row_versions import CURRENT, Layout
+from fauna.chain.encoding import Header
 from fauna.clock import HybridClock, shown
 from fauna.errors import SqlError, error
 from fauna.shard.commit_gate import CommitGate
@@ -234,6 +235,24 @@ class Past:
         found = self._shards()[0].past.catalogs.databases_named(schema, time_us)
         unbroken = all(one[0] == other[0] and one[2] == other[1] for one, other in pairwise(found))
         return not (found and unbroken and found[-1][2] == CURRENT)
+
+    def last_drop_of_database(self, schema: str) -> int:
+        """Return the time at which a database of this name was last dropped or replaced, or 0."""
+        found = self._shards()[0].past.catalogs.databases_named(schema, 0)
+        ends = [one[2] for one, other in pairwise([*found, None]) if one and (not other or (one[0], one[2]) != other[:2])]
+        return max([end_us for end_us in ends if end_us != CURRENT], default=0)
+
+    def time_of_definitions(self, header: Header) -> int:
+        """Return the time at which the catalog took the changes of a DDL statement's block."""
+        return header.time_us
+
+    def time_before(self, table_id: int, ddl_us: int) -> int:
+        """Return a time at which a table had the rows that a DDL statement found."""
+        return ddl_us - 1
+
+    def time_after(self, table_id: int, ddl_us: int, stop_reason: Callable[[], SqlError | None]) -> int | None:
+        """Return a time at which a table had the rows that a DDL statement left, or None if there is none."""
+        return ddl_us
 
     def layouts(self, table_id: int) -> Sequence[Layout]:
         """Return the layouts that a table has had, oldest first."""

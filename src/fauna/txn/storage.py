@@ -74,6 +74,8 @@ class Storage:
             self.catalog = self._load_catalog()
             engine.slots, engine.references = lambda: self.catalog.slots, self._references
             self._open_others(wanted)
+            for shard in self.shards:  # only now, because recovery may have read them
+                shard.drop_left_shadows()
             self.readings: Final = None if read_only else ClockReadings(directory.path)
             self.clock.record = self.readings.add if self.readings is not None else None
             self.clock.is_far_behind()

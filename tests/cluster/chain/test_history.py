@@ -7,6 +7,7 @@ import os
 import signal
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
+from functools import partial
 
 import mysql.connector
 import pymysql
@@ -24,6 +25,7 @@ from fauna.link.server_link import ServerLink
 from tests.api.client import Client
 from tests.cluster.chain.conftest import started
 from tests.cluster.chain.support import Timeline, behind_the_back, events, now, payloads, problems, query_node, rows
+from tests.generators import lost_definitions
 from tests.generators.mistakes import Refused, case_count, undo_mistakes
 from tests.harness.agent import SHOP, agent_on, interfere, make_and_undo_mistakes
 from tests.harness.local_cluster import until
@@ -302,6 +304,30 @@ def test_flashback_of_a_large_table(client):
     with client.cursor() as cursor:
         assert cursor.execute("FLASHBACK TABLE t TO TIMESTAMP @then") == 2 * 120_000 - 10
     assert run(client, "SELECT COUNT(*) FROM t WHERE n = id") == [(120_000,)]
+
+
+def test_a_dropped_database_comes_back_and_is_forked(client):
+    run(client, "CREATE SEQUENCE s", "CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, n INT DEFAULT (NEXT VALUE FOR s))")
+    run(client, "CREATE TABLE c (p INT, FOREIGN KEY (p) REFERENCES p (id))", "CREATE VIEW v AS SELECT COUNT(*) FROM c")
+    run(client, "INSERT INTO p VALUES (), (), ()", "DELETE FROM p WHERE id = 3", "INSERT INTO c VALUES (1), (1)")
+    before = lost_definitions.state(partial(run, client), "shop")
+    run(client, "DROP DATABASE IF EXISTS trial", "FORK DATABASE shop TO trial", "INSERT INTO trial.p VALUES ()")
+    assert run(client, "SELECT COUNT(DISTINCT n), MAX(id) FROM trial.p") == [(3, 4)]
+    run(client, "DROP DATABASE trial", "DROP DATABASE shop", "FLASHBACK DATABASE shop")
+    assert lost_definitions.state(partial(run, client), "shop") == before
+    assert errno(client, "INSERT INTO p VALUES ()") == 4084  # the history lacks the sequence's value
+    assert run(client, "ALTER SEQUENCE s RESTART WITH 9", "INSERT INTO p VALUES () RETURNING id, n") == [(4, 9)]
+    copied(client)
+    run(client, "SET @then = NOW(6)", "ALTER TABLE p DROP n", "FLASHBACK TABLE p TO TIMESTAMP @then")
+    copied(client)
+    assert errno(client, "DELETE FROM p") == 1451 and errno(client, "INSERT INTO c VALUES (7)") == 1452
+    assert not problems(client)
+
+
+@pytest.mark.parametrize("seeds", [range(7, 8), pytest.param(range(100, 100 + case_count(250)), marks=pytest.mark.long)], ids=str)
+def test_random_ddl_mistakes_are_undone(client, seeds):
+    assert lost_definitions.check(partial(run, client), seeds, partial(copied, client)).total() == len(seeds)
+    assert not problems(client)
 
 
 def test_flashback_keeps_generated_values(client):

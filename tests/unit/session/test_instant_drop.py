@@ -209,7 +209,7 @@ def test_flashback_table_restores_rows_with_other_dropped_columns(db: Database, 
     db.execute("ALTER TABLE t DROP x, ALGORITHM=INSTANT")
     moment = now(db)
     run(db, f"ALTER TABLE t {later}; DELETE FROM t; INSERT INTO t VALUES (1, 10)")
-    assert db.execute(f"FLASHBACK TABLE t TO TIMESTAMP '{moment}'") == 1
+    assert db.execute(f"FLASHBACK TABLE t TO TIMESTAMP '{moment}'") == (2 if "COMMENT" in later else 1)  # a rebuild, or not
     assert rows(db, "SELECT * FROM t ORDER BY id") == [(1, 10), (2, 20)]
 
 

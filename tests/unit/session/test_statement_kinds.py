@@ -75,6 +75,11 @@ EXAMPLES = (
     "DROP ROLE readers",
     "DROP USER bea",
     "FLASHBACK TABLE probe TO TIMESTAMP NOW(6)",
+    "FLASHBACK TABLE renamed",
+    "FORK DATABASE d TO forked",
+    "FLASHBACK DATABASE forked TO TIMESTAMP NOW(6)",
+    "DROP DATABASE forked",
+    "FLASHBACK DATABASE forked",
 )
 # What ends a transaction by its meaning, belongs to XA, or wants more than a text.
 OTHERS = {

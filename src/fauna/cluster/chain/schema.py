@@ -34,6 +34,7 @@ DEFINING: Final = "defining"
 """The phase from the start of a DDL statement until its catalog is published."""
 MOVING: Final = "moving"
 """The phase in which resharding moves rows, while clients cannot write."""
+DDL_GAP: Final = "a DDL statement was changing the table"
 MOVING_GAP: Final = "rows were moving between shards"
 """The reason of the gap that lasts as long as that phase. Ledgers store it, and query nodes recognize the gap by it."""
 RULES: Final = 1

@@ -29,8 +29,8 @@ from fauna.parser.ast.partitions import RemovePartitioning
 from fauna.parser.ast.routines import AlterRoutine
 from fauna.parser.ast.triggers import CreateTrigger, DropTrigger
 
-_RENAMING: Final = (SHARED, "renaming")
-_RENAMED: Final = (SHARED, "renamed")
+RENAMING: Final = (SHARED, "renaming")
+RENAMED: Final = (SHARED, "renamed")
 _WITH_PROGRAMS: Final = (
     ast.CreateProcedure, ast.DropProcedure, AlterRoutine, CreateTrigger, DropTrigger, ast.CreateView, ast.DropView,
 )  # fmt: skip
@@ -80,9 +80,7 @@ class Change:
 
 def server_plan(statement: ast.Statement, change: Change) -> Script:
     """Return what MariaDB must run; raise error 1235 for a definition that a cluster cannot have."""
-    if SHARED in change.after.databases:
-        raise error("WRONG_DB_NAME", SHARED)
-    _must_not_be_aliases(change)
+    must_have_valid_names(change.before, change.after)
     planner = _PLANNERS.get(type(statement))
     script = planner(statement, change) if planner is not None else Script()
     if isinstance(statement, (ast.CreateTable, ast.AlterTable)):
@@ -98,13 +96,13 @@ def server_plan(statement: ast.Statement, change: Change) -> Script:
     return replace(script, finish=(*script.finish, *copies))
 
 
-def _must_not_be_aliases(change: Change) -> None:
+def must_have_valid_names(before: Catalog, after: Catalog) -> None:
     """Refuse new names that MariaDB would take for the names of other objects."""
-    for name in change.after.databases.keys() - change.before.databases.keys():
-        if is_alias(name):
+    for name in after.databases.keys() - before.databases.keys():
+        if is_alias(name) or name == SHARED:
             raise error("WRONG_DB_NAME", name)
-    for relation in difference.made(change.before, change.after):
-        if is_alias(relation.name) and change.before.relation(relation.schema, relation.name) is None:
+    for relation in difference.made(before, after):
+        if is_alias(relation.name) and before.relation(relation.schema, relation.name) is None:
             raise error("WRONG_TABLE_NAME", relation.name)
 
 
@@ -200,6 +198,13 @@ def _exists_on_server(relation: Relation | None) -> bool:
     return relation.on_server if isinstance(relation, View) else relation is not None
 
 
+MARKING: Final = (
+    Step(f"DROP TABLE IF EXISTS {quote_name(*RENAMED)}"),
+    Step(f"CREATE TABLE IF NOT EXISTS {quote_name(*RENAMING)} (id INT PRIMARY KEY)"),
+)
+"""The steps before a RENAME TABLE that also renames the marker, whose name then tells whether it has run."""
+
+
 def _rename_tables(statement: ast.RenameTable, change: Change) -> Script:
     """Rename what MariaDB has.  A marker table takes part in a swap, after which the definitions may look unchanged."""
     there: dict[Name, bool] = {}
@@ -213,11 +218,8 @@ def _rename_tables(statement: ast.RenameTable, change: Change) -> Script:
             pairs.append((old, new))
     prepare: tuple[Step, ...] = ()
     if any(is_there and change.before.relation(*name) is not None for name, is_there in there.items()):
-        pairs.append((_RENAMING, _RENAMED))
-        prepare = (
-            Step(f"DROP TABLE IF EXISTS {quote_name(*_RENAMED)}"),
-            Step(f"CREATE TABLE IF NOT EXISTS {quote_name(*_RENAMING)} (id INT PRIMARY KEY)"),
-        )
+        pairs.append((RENAMING, RENAMED))
+        prepare = MARKING
     text = ", ".join([f"{quote_name(*old)} TO {quote_name(*new)}" for old, new in pairs])
     watched = tuple(dict.fromkeys([name for pair in pairs for name in pair]))
     return Script(Step(f"RENAME TABLE {text}"), prepare, watched=watched) if pairs else Script()

@@ -58,7 +58,7 @@ def apply(
     force = force or is_rezoned and bool(new.time_zone)
     # IGNORE drops the rows that break a new key.  A parent's rows are never dropped.
     ignore = ignore and not work.catalog.children_of(old)
-    skips = ignore and not _unique_keys(new) <= _unique_keys(old)
+    skips = ignore and not unique_keys(new) <= unique_keys(old)
     if ignore and not skips and _fills_nulls_in_key(old, new):
         ignore = skips = not _keeps_types(old, new)  # MariaDB drops duplicates only while it copies the table
     dropped = instant_drop.dropped_by(old, new)
@@ -106,7 +106,7 @@ def _key_columns(table: Table) -> list[int]:
     return [table.by_name[part.column.lower()].number for part in key.parts] if key is not None else []
 
 
-def _unique_keys(table: Table) -> set[tuple[tuple[int, SqlType, int | None], ...]]:
+def unique_keys(table: Table) -> set[tuple[tuple[int, SqlType, int | None], ...]]:
     keys = [[(table.by_name[part.column.lower()], part.length) for part in each.parts] for each in table.indexes if each.unique]
     return {tuple([(column.number, column.sql_type, length) for column, length in key]) for key in keys}
 
@@ -114,7 +114,7 @@ def _unique_keys(table: Table) -> set[tuple[tuple[int, SqlType, int | None], ...
 def _fills_nulls_in_key(old: Table, new: Table) -> bool:
     """Tell whether a column of a unique key becomes NOT NULL, so that its NULLs become equal values."""
     nullable = {column.number for column in old.columns if column.nullable}
-    keyed = {number for key in _unique_keys(new) for number, _, _ in key}
+    keyed = {number for key in unique_keys(new) for number, _, _ in key}
     return any(column.number in nullable & keyed and not column.nullable for column in new.columns)
 
 
@@ -401,11 +401,11 @@ def rebuilt_value(work: DdlWork, old: Table, new: Table, column: Column, before:
     previous = before.get(column.number)
     if previous is not None and keeps_ciphertext(old, new, previous, column):
         return previous.physical
-    value = _copied_value(work, old, new, column, previous)
+    value = copied_value(work, old, new, column, previous)
     function = "encrypt_("
     if previous is not None and previous.is_encrypted and not previous.is_deterministic:  # its history is shredded with its key
         function = f"{'encrypt_again_' if _keeps_places(old, new) else 'encrypt_moved_'}({previous.physical}, "
-    return encrypted(new, column, value, lambda part: _copied_value(work, old, new, part, before.get(part.number)), function)
+    return encrypted(new, column, value, lambda part: copied_value(work, old, new, part, before.get(part.number)), function)
 
 
 def keeps_ciphertext(old: Table, new: Table, previous: Column, column: Column) -> bool:
@@ -433,7 +433,7 @@ def rewrites_secrets(old: Table, new: Table) -> bool:
     return False
 
 
-def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previous: Column | None) -> str:
+def copied_value(work: DdlWork, old: Table, new: Table, column: Column, previous: Column | None) -> str:
     if previous is None:
         return _added_value(work, old, new, column)
     text, source = _read_for(work, old, previous, column.sql_type)

@@ -69,11 +69,16 @@ def _is_of_encrypted(table: Table, check: Check) -> bool:
     return column is not None and column.is_encrypted and check.text == json_check(column.name)
 
 
-def create_table(table: Table, context: DdlContext) -> ScriptLine:
+def table_items(table: Table, context: DdlContext) -> list[str]:
+    """Return the definitions of the columns and checks."""
     items = [] if table.rowid_column is not None else [f"{ROWID} INTEGER PRIMARY KEY"]
     items += [column_text(table, column, context) for column in table.columns]
     items += [check_text(table, check, context) for check in table.checks if not _is_of_encrypted(table, check)]
-    return f"CREATE TABLE {table.physical} ({', '.join(items)}) STRICT", ()
+    return items
+
+
+def create_table(table: Table, context: DdlContext) -> ScriptLine:
+    return f"CREATE TABLE {table.physical} ({', '.join(table_items(table, context))}) STRICT", ()
 
 
 def create_index(table: Table, index: Index) -> list[ScriptLine]:

@@ -10,9 +10,10 @@ from typing import Any, Final, cast
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.schema import Catalog
 from fauna.catalog.sqlite import store
-from fauna.catalog.sqlite.row_versions import Layout
+from fauna.catalog.sqlite.row_versions import CURRENT, Layout
+from fauna.chain.encoding import Header, decode_change, decode_header
 from fauna.clock import HybridClock, shown
-from fauna.cluster.chain.schema import INCOMPLETE_BLOCKS, MOVING_GAP
+from fauna.cluster.chain.schema import DDL_GAP, INCOMPLETE_BLOCKS, MOVING_GAP
 from fauna.errors import error, unsupported
 from fauna.router.chain.ledgers import WAIT_S, Stop, never
 from fauna.router.chain.remote_shard import RemoteLayout, RemoteShard
@@ -22,6 +23,7 @@ from fauna.txn.history import Past, ReshardingStep
 
 _TIMES_CACHED: Final = 256
 _POLL_S: Final = 0.05
+_COPY_WAIT_S: Final = 5.0
 _NO_HISTORY: Final = (
     "a table's history, on a cluster, for a period in which only MariaDB understood the table or it had no key or an "
     "unsupported collation"
@@ -96,6 +98,35 @@ class ClusterPast(Past):
             merged[layout.table] = merged.get(layout.table, layout)._replace(row_end=layout.row_end)
         return list(merged.values())
 
+    def time_of_definitions(self, header: Header) -> int:
+        """Shard 0 gets each catalog first."""
+        return int(self.shards()[0].ledgers.call("catalog_start", header.time_us))
+
+    def _gaps_at(self, table_id: int, time_us: int) -> list[tuple[int, int, str]]:
+        found = [gap for shard in self.shards() for gap in shard.ledgers.call("gaps", time_us, time_us)]
+        return [(start, end, reason) for table, start, end, reason in found if table == table_id and end > time_us]
+
+    def time_before(self, table_id: int, ddl_us: int) -> int:
+        self.catch_up(self.now_us())
+        return min([ddl_us, *[start for start, _, reason in self._gaps_at(table_id, ddl_us - 1) if reason == DDL_GAP]]) - 1
+
+    def time_after(self, table_id: int, ddl_us: int, stop_reason: Stop) -> int | None:
+        """That is when all shards have the definition and the ledgers have copied the table, unless clients wrote it before."""
+        name, deadline_s, shards = f"t{table_id}", time.monotonic() + _COPY_WAIT_S, self.shards()
+        self.catch_up(self.now_us(), stop_reason)
+        begun = {each.table for each in shards[0].past.versions.layouts(name) if each.row_start == ddl_us}
+        starts = [[each.row_start for each in shard.past.versions.layouts(name) if each.table in begun] for shard in shards]
+        time_us = max([min([us for us in each if us >= ddl_us], default=ddl_us) for each in starts])
+        while ends := [end for _, end, _ in self._gaps_at(table_id, time_us)]:
+            if max(ends) != CURRENT:
+                time_us = max(ends)
+            elif time.monotonic() > deadline_s:
+                return None
+            else:
+                time.sleep(_POLL_S)
+                self.catch_up(self.now_us(), stop_reason)
+        return None if any(_has_client_changes(shard, name, ddl_us, time_us) for shard in shards) else time_us
+
     def index(self, table_id: int, watch: Watch | None) -> None:
         """Do nothing: a ledger indexes a table before it answers."""
 
@@ -161,3 +192,12 @@ class ClusterPast(Past):
             raise not_kept(time_us, kept_us)
         if len({table for table, _ in found}) > 1:
             raise error("WRONG_SYSTEM_TIME", shown(time_us), "a DDL statement was changing the table; use another time")
+
+
+def _has_client_changes(shard: RemoteShard, table: str, after_us: int, until_us: int) -> bool:
+    with shard.chain.reading() as blocks:
+        for header in map(decode_header, blocks.headers(blocks.height_at(after_us) + 1, blocks.height_at(until_us))):
+            is_of_client = "@" in header.user and header.schema != header.height
+            if is_of_client and any(decode_change(change).table == table for change in blocks.changes_at(header.height)):
+                return True
+    return False

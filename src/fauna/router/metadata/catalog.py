@@ -36,6 +36,7 @@ from fauna.router.shards.table_statistics import ShardedFacts
 from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
 from fauna.session.ddl.cluster_catalog import Claim
 from fauna.session.instance.instance import Instance
+from fauna.session.rebuild.site import Site
 from fauna.session.state import State
 from fauna.upgrade.cluster_catalog import migrate
 
@@ -109,6 +110,25 @@ class GroupCatalog:
 
     def define(self, session: State, statement: ast.Statement, plan: Planner, claim: Claim | None = None) -> DdlPlan:
         return self._ddl.define(session, statement, plan, claim)
+
+    @contextlib.contextmanager
+    def rebuilding(self, session: State) -> Iterator[Site]:
+        from fauna.router.metadata.rebuilding import ClusterSite
+
+        wait_s, stop = int(session.variables.values["lock_wait_timeout"]), session.watch.stop_reason
+        try:
+            with self._connection.locked(wait_s, stop) as runner:
+                self._intents.recover(runner)
+                seen = self.cache.loaded
+                try:
+                    with self.publisher.defining(session), self._intents.underway(runner, seen, wait_s, stop) as underway:
+                        yield ClusterSite(session, self._shards, seen, underway)
+                finally:
+                    self.cache.refresh()
+        except BackendClosed, Conflict:
+            raise error("OUTCOME_UNKNOWN") from None
+        if self.cache.loaded.catalog.next_id != seen.catalog.next_id:
+            self.publisher.await_copies()
 
     def statistics(self) -> TableFacts | ShardedFacts:
         return TableFacts(self._for_statistics.ask_idempotent) if self._shards.count == 1 else ShardedFacts(self._shards)

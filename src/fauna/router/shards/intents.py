@@ -118,6 +118,16 @@ class ShardedIntents(Intents):
         is_copied = alteration is not None and placement_of(alteration.new).kind == "BROADCAST"
         return applied or Applied(first.affected + (0 if is_copied else others), first.warnings)
 
+    @contextlib.contextmanager
+    def underway(self, runner: Runner, seen: Loaded, wait_s: int, stop: Stop) -> Iterator[Underway]:
+        """Run a statement whose script depends on what it finds.  Unless it reaches `decide`, it is undone."""
+        with self._runners(runner, stop) as runners:
+            statement = Underway(self, runners, seen, wait_s, stop)
+            try:
+                yield statement
+            finally:
+                statement.end()
+
     # ── closing the tables ──
 
     def _close(self, runners: Sequence[Runner], id_: int, names: Sequence[Name], wait_s: float, stop: Stop) -> None:
@@ -305,6 +315,67 @@ class ShardedIntents(Intents):
             with self._shards.admin_connection(shard) as server:
                 count = int(ask(server, query)[0].rows[0][0] or 0)
             yield count
+
+
+class Underway:
+    """A statement that closes tables and prepares in several steps.  `runners` hold the DDL lock of each shard."""
+
+    def __init__(self, intents: ShardedIntents, runners: Sequence[Runner], seen: Loaded, wait_s: int, stop: Stop) -> None:
+        self.runners = runners
+        self._intents, self._seen, self._wait_s, self._stop = intents, seen, wait_s, stop
+        self._settings = {"lock_wait_timeout": str(wait_s)}
+        self._id = secrets.randbits(62) + 1
+        self._intent: Intent | None = None  # while it is stored and undecided
+        self._closed: list[Name] = []
+
+    def _store(self, intent: Intent) -> None:
+        if self._intent is None:
+            self._intents._stored.begin(self._seen.header, self._id, json.dumps(self._closed), intent.to_json())
+        else:
+            self._intents._stored.amend(self._id, intent.to_json())
+        self._intent = intent
+
+    def close(self, names: Sequence[Name]) -> None:
+        """Wait for the transactions on these tables, and keep others from using them until the end."""
+        if not set(names) <= set(self._closed):
+            self._closed = list(dict.fromkeys([*self._closed, *names]))
+            self._store(self._intent or Intent(Script(), (), self._seen.catalog.next_id))
+            self._intents._stored.announce(self._id, json.dumps(self._closed))
+            self._intents._close(self.runners, self._id, self._closed, self._wait_s, self._stop)
+
+    def prepare(self, intent: Intent) -> None:
+        self._store(intent)
+        for runner in self.runners:
+            for step in intent.script.prepare:
+                run_step(runner, step, self._settings, self._stop)
+
+    def decide(self, intent: Intent) -> None:
+        """Run the main step of an intent whose preparing steps are done, and finish it."""
+        intents, digests = self._intents, [_digest(each, intent) for each in self.runners]
+        is_single = len(self.runners) == 1
+        self._store(intent := replace(intent, shown=digests[0] if is_single else json.dumps([digests, self._settings])))
+        run_main(self.runners[0], intent.script.main, self._settings, self._stop)
+        self._intent = None
+        try:
+            refused = (
+                intents._finish(self.runners[0], self._id, intent)
+                if is_single
+                else intents._carry_on(self.runners, self._id, intent)[1]
+            )
+        except SqlError as problem:
+            log.warning("A DDL statement is decided, but has to be completed later: %s", problem)
+            raise error("OUTCOME_UNKNOWN") from None
+        if refused is not None:
+            raise refused
+
+    def end(self) -> None:
+        if self._intent is not None:
+            with contextlib.suppress(SqlError):  # the intent stays, and is settled later
+                if len(self.runners) == 1:
+                    self._intents._settle(self.runners[0], self._id, self._intent, failed=True)
+                else:
+                    self._intents._settle_all(self.runners, self._id, self._intent, failed=True)
+                self._intents._publish(self.runners)
 
 
 class SlotChanges(NamedTuple):

@@ -190,6 +190,8 @@ def _event_of(statement: ast.Statement) -> str:
         return DCL
     if isinstance(statement, ast.CallProcedure) and ".".join(statement.name).lower() in _PRIVILEGED_PROCEDURES:
         return DCL
+    if isinstance(statement, (ast.FlashbackDatabase, ast.UndropTable, ast.UndropDatabase, ast.ForkDatabase)):
+        return DDL
     return DML if isinstance(statement, (ast.FlashbackTable, ast.FlashbackTransaction)) else OTHER
 
 

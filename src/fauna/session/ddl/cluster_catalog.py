@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager
-from typing import Any, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from fauna.catalog.schema import Catalog, Table
 from fauna.ddl.planned import DdlPlan
@@ -12,6 +12,9 @@ from fauna.errors import SqlError
 from fauna.nodes import mutable
 from fauna.parser import ast
 from fauna.sql.information_schema import TableStatistics
+
+if TYPE_CHECKING:
+    from fauna.session.rebuild.site import Site
 
 
 class ServerStatistics(NamedTuple):
@@ -71,6 +74,10 @@ class ClusterCatalog(Protocol):
         """Plan and run a DDL statement of a session, and return its plan with the final row count.
 
         A plan that changes only temporary tables is returned without being run."""
+        ...
+
+    def rebuilding(self, session: Any) -> AbstractContextManager[Site]:
+        """Hold the DDL lock for a statement that rebuilds tables."""
         ...
 
     def statistics(self) -> TableFacts: ...

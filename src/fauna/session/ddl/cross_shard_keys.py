@@ -83,21 +83,26 @@ def find_orphans(session: State, transaction: Transaction, after: Catalog) -> No
 
 
 def find_orphan(session: State, transaction: Transaction, table: Table, key: ForeignKey, parent: Table) -> None:
+    with scratch_of(session) as scratch:
+        _fetch(session, transaction, scratch, "child", table, [table.by_name[name.lower()] for name in key.columns])
+        _fetch(session, transaction, scratch, "parent", parent, [parent.by_name[name.lower()] for name in key.ref_columns])
+        must_have_parents(session, scratch, table, key, parent)
+
+
+def must_have_parents(session: State, scratch: Scratch, table: Table, key: ForeignKey, parent: Table) -> None:
+    """Raise error 1452 if a row of the scratch table `child` has none in `parent`."""
     from fauna.catalog.sqlite.violations import Violation
 
     children = [table.by_name[name.lower()] for name in key.columns]
     parents = [parent.by_name[name.lower()] for name in key.ref_columns]
-    with _scratch(session) as scratch:
-        _fetch(session, transaction, scratch, "child", table, children)
-        _fetch(session, transaction, scratch, "parent", parent, parents)
-        present = " AND ".join(f"child.{column.physical} IS NOT NULL" for column in children)
-        found = " AND ".join(
-            f"parent.{p.physical} = {referred((table, c), f'child.{c.physical}', (parent, p))}"
-            for c, p in zip(children, parents, strict=True)
-        )
-        query = f"SELECT 1 FROM child WHERE {present} AND NOT EXISTS (SELECT 1 FROM parent WHERE {found}) LIMIT 1"
-        if scratch.query(query, (), session.watch, lambda: None).fetch(1):
-            raise Violation("child", table, foreign_key=key).to_error(altering=True)
+    present = " AND ".join(f"child.{column.physical} IS NOT NULL" for column in children)
+    found = " AND ".join(
+        f"parent.{p.physical} = {referred((table, c), f'child.{c.physical}', (parent, p))}"
+        for c, p in zip(children, parents, strict=True)
+    )
+    query = f"SELECT 1 FROM child LEFT JOIN parent ON {found} WHERE {present} AND parent.rowid IS NULL LIMIT 1"
+    if scratch.query(query, (), session.watch, lambda: None).fetch(1):
+        raise Violation("child", table, foreign_key=key).to_error(altering=True)
 
 
 def find_duplicate(session: State, transaction: Transaction, catalog: Catalog, table: Table, key: CrossShardKey) -> None:
@@ -108,7 +113,7 @@ def find_duplicate(session: State, transaction: Transaction, catalog: Catalog, t
         return
     index = index_of(table, key)
     violation = Violation("unique", table, index=index)
-    with _scratch(session) as scratch:
+    with scratch_of(session) as scratch:
         _fetch(session, transaction, scratch, table.physical, table, [table.by_name[name] for name in key.columns])
         for query, _ in duplicate_queries(violation, catalog):
             found = scratch.query(query, (), session.watch, lambda: None)
@@ -119,7 +124,7 @@ def find_duplicate(session: State, transaction: Transaction, catalog: Catalog, t
 
 
 @contextmanager
-def _scratch(session: State) -> Iterator[Scratch]:
+def scratch_of(session: State) -> Iterator[Scratch]:
     scratches = session.instance.means.scratches
     scratch = scratches.take()
     try:

@@ -94,12 +94,12 @@ def previewed(mode: ast.FlashbackMode, differences: Iterable[Difference]) -> Pre
     if mode.dry_run:
         return Preview(differences, LISTED if mode.limit is None else mode.limit)
     if mode.digest is not None:
-        must_be_expected(mode, Preview(differences))
+        must_be_expected(mode, Preview(differences).digest)
     return None
 
 
-def must_be_expected(mode: ast.FlashbackMode, preview: Preview) -> None:
-    if mode.digest is not None and preview.digest != mode.digest:
+def must_be_expected(mode: ast.FlashbackMode, digest: str) -> None:
+    if mode.digest not in (None, digest):
         raise SqlError(
             1020, "HY000", "Record has changed since the dry run; repeat the dry run and put its new digest in the EXPECT clause"
         )

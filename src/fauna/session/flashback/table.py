@@ -1,4 +1,4 @@
-"""FLASHBACK TABLE: the difference between a table and its row versions at an earlier time is applied."""
+"""FLASHBACK … TO TIMESTAMP while no definition has changed: only the rows that differ are written, in one transaction."""
 
 from __future__ import annotations
 
@@ -10,18 +10,15 @@ from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.lineage import lineage
 from fauna.catalog.past_columns import protected_since
 from fauna.catalog.placement import placement_of
-from fauna.catalog.schema import Table, is_reserved
-from fauna.catalog.sqlite.encrypted_columns import key_columns
+from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite.row_versions import AS_OF, CHANGED_SINCE, ROW_END, Layout
-from fauna.clock import shown
-from fauna.errors import error, unsupported
+from fauna.ddl.rebuild.goal import plain
+from fauna.errors import unsupported
 from fauna.parser import ast
 from fauna.parser.privilege_words import DECRYPT
 from fauna.result import Result
-from fauna.session.as_of import local_time
-from fauna.session.evaluation import evaluate
 from fauna.session.flashback.constraints import check_constraints
-from fauna.session.flashback.preview import Difference, encoded
+from fauna.session.flashback.preview import Difference, Preview, encoded
 from fauna.session.flashback.restoring import Source, missing, outdated, restored_columns, restoring_sql, row_id_column
 from fauna.session.flashback.steps import (
     advance_counters,
@@ -36,7 +33,7 @@ from fauna.session.flashback.steps import (
 )
 from fauna.session.privileges.check import hide_values, must_hold
 from fauna.session.privileges.row_visibility import must_read_past, must_see_all
-from fauna.session.system_time import named_time
+from fauna.shard.engine_errors import InterruptedByDdl
 from fauna.shard.shard import Transaction
 from fauna.sql.bind.secrets.messages import checks_plaintext
 from fauna.sql.distribute.place import spread_of
@@ -45,63 +42,46 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 
-def table(session: State, statement: ast.FlashbackTable) -> Result:
-    text = str(evaluate(session, ast.Cast(statement.moment, ast.TypeName("CHAR")))[1])
-    if local_time(text, session.zone()) is None:
-        raise error("WRONG_SYSTEM_TIME", text[:128], "expected a date and time")
-    time_us = named_time(session, text, session.zone())
-    with own_transaction(session, statement.mode) as transaction:
-        return _table(session, transaction, statement.tables[0], time_us, statement.mode)
+def may_restore(session: State, past: Catalog, pairs: Sequence[tuple[Table, Table | None]]) -> bool:
+    """Tell whether each table of the catalog `past` has the definition and the shards of the present one beside it."""
+    present = session.storage.catalog
+
+    def is_alike(then: Table, now: Table) -> bool:
+        is_bound = lineage(then) != lineage(now) and any(column.is_encrypted for column in then.columns)
+        has_moved = spread_of(present, now) != "" and past.slots.owners != present.slots.owners
+        return plain(then) == plain(now) and then.row_key == now.row_key and not (is_bound or has_moved)
+
+    return all(now is not None and is_alike(then, now) for then, now in pairs)
 
 
-def _table(session: State, transaction: Transaction, name: ast.TableName, time_us: int, mode: ast.FlashbackMode) -> Result:
-    storage = session.storage
-    schema = name.schema or session.database
-    if schema is None:
-        raise error("NO_DB")
-    if (schema, name.name) in session.temporaries.by_name:
-        raise error("VERS_NOT_VERSIONED", name.name)
-    now = storage.catalog.relation(schema, name.name)
-    if not isinstance(now, Table):
-        raise error("NO_SUCH_TABLE", schema, name.name)
-    if is_reserved(schema):
-        raise error("DBACCESS_DENIED", *session.security.account, schema)
-    must_see_all(session, [now], "FLASHBACK")
-    if checks_plaintext(now):
+def restore(session: State, pairs: Sequence[tuple[Table, Table]], time_us: int, mode: ast.FlashbackMode) -> Result:
+    """Give each present table the rows that the earlier one beside it had at that time."""
+    tables, past = [now for _, now in pairs], history_of(session)
+    must_see_all(session, tables, "FLASHBACK")
+    if any(map(checks_plaintext, tables)):
         hide_values(session)
-    past = history_of(session)
-    lock_tables(session, transaction, [now])
-    past.catch_up(time_us)
-    catalog = past.catalog_at(time_us)
-    then = catalog.relation(schema, name.name)
-    if not isinstance(then, Table):
-        raise error("WRONG_SYSTEM_TIME", shown(time_us), f"table {schema}.{name.name} did not exist at that time")
-    _must_own_past(session, then, now)
-    past.check_kept(then.id, time_us)
-    if _form(session, then) != _form(session, now):
-        raise unsupported(f"FLASHBACK TABLE to a time before the definition of {schema}.{name.name} was changed")
-    spread = spread_of(storage.catalog, now)
-    reads_each_shard = spread == "HASH" or spread == "BROADCAST" and session.remote is None
-    if reads_each_shard and catalog.slots.owners != storage.catalog.slots.owners:
-        raise unsupported(f"FLASHBACK TABLE to a time before rows of {schema}.{name.name} moved to other shards")
-    layout = _layout(past.layouts(then.id), time_us)
-    if session.remote is not None and layout is not None:
-        return _table_on_cluster(session, transaction, now, layout, time_us, mode)
-    changes = 0
-    if layout is None:
-        preview = previewed(mode, ())
-    else:
-        source = _source(session, then, now, layout, time_us)
-        if then.rowid_column != now.rowid_column:
-            _must_have_been_unique(session, transaction, now, source)
-        preview = previewed(mode, _differences(session, transaction, now, source))
-        for shard in range(len(storage.shards)):
-            changes += transaction.writer(shard).exchange(restoring_sql(now, source), [now.physical])
-    past.check_kept(then.id, time_us)  # again, now that the versions have been read
-    check_constraints(session, transaction, [now])
-    if preview is None and changes:
-        advance_counters(session, transaction, [now])
-    return finish(session, changes, preview)
+    for then, now in pairs:
+        _must_own_past(session, then, now)
+        past.check_kept(then.id, time_us)
+    with own_transaction(session, mode) as transaction:
+        lock_tables(session, transaction, tables)
+        if any(session.storage.catalog.table_by_id(table.id) is not table for table in tables):
+            raise InterruptedByDdl("a table has been redefined")
+        found = [(then, now, layout) for then, now in pairs if (layout := _layout(past.layouts(then.id), time_us)) is not None]
+        if session.remote is not None:
+            changes, preview = _on_cluster(session, transaction, [each[1:] for each in found], time_us, mode)
+        else:
+            sources = [(now, _source(session, then, now, layout, time_us)) for then, now, layout in found]
+            preview = previewed(mode, (row for each in sources for row in _differences(session, transaction, *each)))
+            script = [line for each in sources for line in restoring_sql(*each)]
+            names = [table.physical for table in tables]
+            changes = sum([transaction.writer(shard).exchange(script, names) for shard in range(len(session.storage.shards))])
+        for then, _ in pairs:
+            past.check_kept(then.id, time_us)  # again, now that the versions have been read
+        check_constraints(session, transaction, tables)
+        if preview is None and changes and session.remote is None:
+            advance_counters(session, transaction, tables)
+        return finish(session, changes, preview)
 
 
 def _source(session: State, then: Table, now: Table, layout: Layout, time_us: int) -> Source:
@@ -112,15 +92,6 @@ def _source(session: State, then: Table, now: Table, layout: Layout, time_us: in
         return Source(layout, f"v.{CHANGED_SINCE} = {time_us}", is_partial=True)
     past.index(then.id, watch)
     return Source(layout, f"v.{AS_OF} = {time_us}", is_partial=False)
-
-
-def _must_have_been_unique(session: State, transaction: Transaction, table: Table, source: Source) -> None:
-    """Raise error 1062 if two rows of that time have the same value in today's row id column, by which rows are matched."""
-    key = row_id_column(table)
-    sql = f"SELECT {key} FROM {source.table} WHERE {source.condition} AND {key} NOT NULL GROUP BY 1 HAVING count(*) > 1 LIMIT 1"
-    for shard in distinct_shards(session, table):
-        for (value,) in transaction.writer(shard).lookup(sql).fetch(1):
-            raise error("DUP_ENTRY", value, "PRIMARY")
 
 
 def _must_own_past(session: State, then: Table, now: Table) -> None:
@@ -135,25 +106,6 @@ def _must_own_past(session: State, then: Table, now: Table) -> None:
             raise unsupported(
                 f"FLASHBACK TABLE of {now.schema}.{now.name} to values that have since been dropped, hashed or encrypted"
             )
-        if lineage(then) != lineage(now) and any(column.is_encrypted for column in then.columns):
-            raise unsupported(
-                f"FLASHBACK TABLE of ENCRYPTED columns to a time when {now.schema}.{now.name} was a different "
-                "table with the same name"
-            )
-
-
-def _form(session: State, table: Table) -> object:
-    """Return a comparable description of the table's row format, and of what decides a row's id and shard."""
-    columns = [
-        (column.number, column.name, column.sql_type, column.declared, column.generated, column.nullable, column.secret)
-        for column in table.columns
-    ]
-    bound = session.remote is not None or any(column.is_encrypted for column in table.columns)
-    placement = placement_of(table)
-    placed = (
-        (placement.kind, [column.number for column in placement.columns]) if session.storage.catalog.slots.shards > 1 else None
-    )
-    return columns, [column.number for column in key_columns(table)] if bound else [], placed, table.rowid_column is None
 
 
 def _layout(layouts: Sequence[Layout], time_us: int) -> Layout | None:
@@ -180,24 +132,34 @@ def _differences(session: State, transaction: Transaction, table: Table, source:
                     yield Difference(table, columns, row_id, current, restored, current)
 
 
-def _table_on_cluster(
-    session: State, transaction: Transaction, table: Table, layout: Layout, time_us: int, mode: ast.FlashbackMode
-) -> Result:
+def _on_cluster(
+    session: State, transaction: Transaction, tables: Sequence[tuple[Table, Layout]], time_us: int, mode: ast.FlashbackMode
+) -> tuple[int, Preview | None]:
     from fauna.session.flashback.shard_rows import ShardRows, SpooledChanges  # a standalone server never needs that module
 
-    at, distinct = layout.columns.index(row_id_column(table)), distinct_shards(session, table)
     found: list[tuple[ShardRows, SpooledChanges]] = []
+    shown: list[tuple[Table, Layout, SpooledChanges]] = []
+
+    def differences() -> Iterator[Difference]:
+        for table, layout, changes in shown:
+            at = layout.columns.index(row_id_column(table))
+            for now, was in changes:
+                yield Difference(table, layout.columns, cast(Any, now or was)[at], encoded(now), encoded(was), encoded(now))
+
     with ExitStack() as spools:
-        for shard in range(1 if placement_of(table).kind == "SINGLE" else session.storage.catalog.slots.shards):
-            rows, changes = ShardRows(transaction, shard, table, layout.columns), spools.enter_context(closing(SpooledChanges()))
-            versions: Any = chained_shards(session)[shard if shard in distinct else 0].past.versions
-            then = versions.scan(layout.table, layout.columns, [(ROW_END, ">", time_us)], time_us)
-            changes.extend(rows.differences(row[:-3] for row in then))
-            found.append((rows, changes))
-        pairs = (pair for _, changes in found[: len(distinct)] for pair in changes)
-        forms = ((cast(Any, now or was)[at], encoded(now), encoded(was)) for now, was in pairs)
-        preview = previewed(mode, (Difference(table, layout.columns, key, now, was, now) for key, now, was in forms))
+        for table, layout in tables:
+            distinct = distinct_shards(session, table)
+            for shard in range(1 if placement_of(table).kind == "SINGLE" else session.storage.catalog.slots.shards):
+                rows, changes = (
+                    ShardRows(transaction, shard, table, layout.columns),
+                    spools.enter_context(closing(SpooledChanges())),
+                )
+                versions: Any = chained_shards(session)[shard if shard in distinct else 0].past.versions
+                then = versions.scan(layout.table, layout.columns, [(ROW_END, ">", time_us)], time_us)
+                changes.extend(rows.differences(row[:-3] for row in then))
+                found.append((rows, changes))
+                shown += [(table, layout, changes)] * (shard in distinct)
+        preview = previewed(mode, differences())
         for rows, changes in found:
             exchange_on_cluster(session, rows, changes)
-    check_constraints(session, transaction, [table])
-    return finish(session, sum([changes.rows for _, changes in found]), preview)
+    return sum([changes.rows for _, changes in found]), preview

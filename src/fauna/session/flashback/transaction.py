@@ -43,7 +43,9 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
     end_open_transaction(session, statement.mode)
     commit = commit_named(session, statement.name)
     if commit.changed_definitions:  # no lock is held here, and no transaction is open
-        raise unsupported(f"FLASHBACK TRANSACTION '{statement.name}', which changed definitions (DDL)")
+        from fauna.session.rebuild.statements import undo_definitions  # most undos never need that package
+
+        return undo_definitions(session, statement, commit)
     return _undo_rows(session, statement, commit)
 
 
@@ -145,5 +147,5 @@ def _previewed(statement: ast.FlashbackTransaction, undos: Sequence[Undo]) -> Pr
     preview.settles_conflicts = bool(statement.on_conflict)
     for undo in undos:
         reporting.describe(undo, preview)
-    must_be_expected(mode, preview)
+    must_be_expected(mode, preview.digest)
     return preview if mode.dry_run else None

@@ -34,7 +34,7 @@ RequiredPrivileges = Callable[["State", Any], Iterable[RequiredPrivilege]]
 ANY_OF_TABLE: Final = (
     *ANY_OF_ROWS, "CREATE", "DROP", "REFERENCES", "INDEX", "ALTER", "CREATE VIEW", "SHOW VIEW", "TRIGGER", "DELETE HISTORY",
 )  # fmt: skip
-_SET_USER: Final = RequiredPrivilege("SUPER", instead=("SET USER",))
+SET_USER: Final = RequiredPrivilege("SUPER", instead=("SET USER",))
 
 
 def nothing(session: State, statement: ast.Statement) -> tuple[RequiredPrivilege, ...]:
@@ -217,7 +217,7 @@ def _definer(session: State, definer: tuple[str, str] | None) -> Iterator[Requir
     name = current_account(session) if definer is None else definer_named(session, definer)
     is_own_role = name == Name(session.security.role) and not _escapes_policy(session, name)
     if name != current_account(session) and not is_own_role:
-        yield _SET_USER
+        yield SET_USER
 
 
 def _escapes_policy(session: State, role: Name) -> bool:
@@ -249,7 +249,7 @@ def alter_routine(session: State, statement: AlterRoutine) -> Iterator[RequiredP
     found = session.catalog.routine(statement.kind, schema, name)
     if found is not None and (found.security, statement.security) == ("INVOKER", "DEFINER"):
         if session.security.is_other_account(found.definer):  # its callers would gain that account's privileges
-            yield _SET_USER
+            yield SET_USER
 
 
 def create_trigger(session: State, statement: CreateTrigger) -> Iterator[RequiredPrivilege]:
@@ -311,6 +311,22 @@ def flashback_table(session: State, statement: ast.FlashbackTable) -> Iterator[R
     """Require all row privileges on all columns: FLASHBACK reads history and inserts, updates and deletes whole rows."""
     for name in statement.tables:
         yield from [each._replace(columns=None) for each in on_table(session, name, *ANY_OF_ROWS)]
+
+
+def flashback_database(session: State, statement: ast.FlashbackDatabase) -> list[RequiredPrivilege]:
+    """List what it always requires.  Like the next two, it checks the rest once it knows the objects (`rebuild.privileges`)."""
+    return [RequiredPrivilege(privilege, statement.name) for privilege in ANY_OF_ROWS]
+
+
+def undrop_table(session: State, statement: ast.UndropTable) -> list[RequiredPrivilege]:
+    return [
+        *on_table(session, statement.table, "SELECT"),
+        *on_table(session, statement.to or statement.table, "CREATE", "INSERT"),
+    ]
+
+
+def copy_database(session: State, statement: ast.UndropDatabase | ast.ForkDatabase) -> list[RequiredPrivilege]:
+    return [RequiredPrivilege("SELECT", statement.name), RequiredPrivilege("CREATE", statement.to or statement.name)]
 
 
 def admin_tables(session: State, statement: ast.AdminTables) -> Iterator[RequiredPrivilege]:

@@ -307,6 +307,10 @@ def _ddl(requirements: RequiredPrivileges, run: Run = _define) -> Kind:
     return Kind(run, with_clauses(requirements), writes=True, ends=True, long=True, again=False)
 
 
+def _rebuilding(function: str, requirements: RequiredPrivileges) -> Kind:
+    return Kind(_replanned(_handler("rebuild.statements", function)), requirements, writes=True, ends=True, long=True)
+
+
 _CREATE_USER: Final = on_server("CREATE USER")
 
 
@@ -371,9 +375,11 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     ast.Explain: Kind(_replanned(_handler("explain.table", "explain")), checked_when_run, long=True),
     # rows
     ast.LoadData: Kind(_handler("statements.load_data", "start"), required.load_data, writes=True),
-    ast.FlashbackTable: Kind(
-        _replanned(_handler("flashback.table", "table")), required.flashback_table, writes=True, ends=True, long=True
-    ),
+    ast.FlashbackTable: _rebuilding("tables_to_time", required.flashback_table),
+    ast.FlashbackDatabase: _rebuilding("database_to_time", required.flashback_database),
+    ast.UndropTable: _rebuilding("undrop_table", required.undrop_table),
+    ast.UndropDatabase: _rebuilding("undrop_database", required.copy_database),
+    ast.ForkDatabase: _rebuilding("fork", required.copy_database),
     ast.FlashbackTransaction: Kind(
         _replanned(_handler("flashback.transaction", "transaction")), checked_when_run, writes=True, ends=True, long=True
     ),

@@ -9,6 +9,7 @@ from functools import lru_cache
 from fauna.parser import ast
 from fauna.result import Result
 from fauna.session.accounts import show_accounts, show_policies
+from fauna.session.as_of import DEFAULT
 from fauna.session.remote.innodb_tables import engine_status
 from fauna.session.state import State
 from fauna.session.status.information import show_context
@@ -62,6 +63,10 @@ def show(session: State, statement: ast.Show | ast.Describe) -> Result:
     if isinstance(statement, ast.Describe) or statement.what in _OPENS_TABLE:
         session.transactions.must_open_tables()
     context = show_context(session, temporaries=not (isinstance(statement, ast.Show) and statement.what in _OF_DATABASE))
+    if session.variables.values["system_versioning_asof"] != DEFAULT:
+        from fauna.session.status.past_catalog import at_session_time
+
+        context = replace(context, info=at_session_time(session, statement, context.info))
     session.new_context(storing=False)
     result = show.show(statement, context)
     rows = result.rows

@@ -2,18 +2,14 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 import apsw
 
-from fauna.catalog.schema import SHADOW_IDS
-from fauna.catalog.sqlite import store
 from fauna.errors import StartError
 from fauna.shard.sqlite import prepared_records
 from fauna.shard.sqlite.chain import tables
-from fauna.sqltypes import INT64_MAX
 
 FORMAT_VERSION: Final = 4
 """The current format. Since format 2 commits are sealed; a file of format 1 has rows that are in no block. Since format 3 the
@@ -56,10 +52,3 @@ def _check_version(connection: apsw.Connection, path: Path) -> None:
     if isinstance(version, int) and version < FORMAT_VERSION:
         raise StartError(written.format("an older"), "start that version, dump with mariadb-dump, and load the dump here")
     raise StartError(written.format("a newer"), "install that version, or give another data directory")
-
-
-def drop_left_shadows(connection: apsw.Connection) -> None:
-    """Drop the shadow tables of online DDL that a crash has left.  On a full disk they stay until the next start."""
-    for (name,) in connection.execute(store.FIND_TABLES_BETWEEN, (SHADOW_IDS, INT64_MAX)).fetchall():
-        with suppress(apsw.FullError, apsw.IOError):
-            connection.execute(f'DROP TABLE "{name!s}"')

@@ -62,7 +62,7 @@ _Rows = list[tuple[Any, ...]]
 class _Shadow:
     """The parts that all shadows share: batches on the write connection, the block's first changes, the cutover, the cleanup."""
 
-    def __init__(self, shard: ShardParts, plan: ShadowPlan, terms: TransactionOptions) -> None:
+    def __init__(self, shard: ShardParts, plan: ShadowPlan, terms: TransactionOptions, after: _Shadow | None = None) -> None:
         self._shard = shard
         self._writer: ShardFile = shard.file
         self._plan = plan
@@ -74,7 +74,7 @@ class _Shadow:
         self.copied = 0
         self._prefix: BlockPrefix | None = None
         if plan.is_rebuild and self._writer.sealer is not None:
-            self._prefix = BlockPrefix()
+            self._prefix = after._prefix if after is not None and after._prefix is not None else BlockPrefix()
             self._prefix.add([encode_ddl(SCHEMA, plan.built[0])])
 
     def _create(self, script: Iterable[str]) -> None:
@@ -91,18 +91,16 @@ class _Shadow:
     # -- the cutover
 
     def offer(self) -> None:
-        self._writer.prebuilt = self._stands_in
+        self._writer.prebuilt |= dict.fromkeys(self._plan.skipped, lambda sql: None)
+        self._writer.prebuilt |= dict.fromkeys(self._plan.built, self._stand_in)
 
-    def _stands_in(self, sql: str) -> bool:
-        """Return whether the shadow replaces this statement of the DDL script, and if so, have the statement's effect."""
-        built = self._plan.built
-        if sql not in built:
-            return sql in self._plan.skipped
-        if sql == built[0]:
+    def _stand_in(self, sql: str) -> None:
+        """Have the effect of a statement of the DDL script whose object the shadow supplies."""
+        is_first = sql == self._plan.built[0]
+        if is_first:
             self._cut_over()
-        if sql != built[0] or self._prefix is None:
+        if not is_first or self._prefix is None:
             self._writer.define(sql)
-        return True
 
     def _cut_over(self) -> None:
         self._take_final_names([])
@@ -157,7 +155,7 @@ class _Shadow:
 
 
 class FilledTable(_Shadow):
-    """The table of CREATE TABLE … SELECT: implements `fauna.shard.shadow.FilledShadow`."""
+    """A table of CREATE TABLE … SELECT or of a rebuild: implements `fauna.shard.shadow.FilledShadow`."""
 
     def fill(self, rows: Sequence[Params]) -> None:
         done = 0
@@ -179,6 +177,13 @@ class FilledTable(_Shadow):
 
     def _insert(self, rows: Sequence[Params]) -> _Rows:
         """Insert rows, and return them as stored if the block needs them."""
+        if (at := self._plan.rowid_at) >= 0:
+            self._run_each(self._plan.copy, rows)
+            return (
+                [(row[at], *row) for row in rows]
+                if self._plan.is_verbatim
+                else self._read(LISTED, _listed(row[at] for row in rows))
+            )
         if not self._writer.rows.shape(self._name).has_hidden_rowid:
             rowids = self._run_each(f"{self._plan.copy} RETURNING rowid", rows)
             return self._read(LISTED, _listed([rowid for (rowid,) in rowids]))
@@ -366,5 +371,5 @@ class ShadowTable(_Shadow):
         super().close()
 
 
-def _listed(rowids: Iterable[int]) -> Params:
+def _listed(rowids: Iterable[Any]) -> Params:
     return (json.dumps(list(rowids)),)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -11,6 +12,8 @@ from typing import TYPE_CHECKING, Any, Final
 import apsw
 
 from fauna import native
+from fauna.catalog.schema import SHADOW_IDS
+from fauna.catalog.sqlite import store
 from fauna.chain.encoding import decode_header, genesis
 from fauna.clock import HybridClock
 from fauna.directories import sync_directory
@@ -28,7 +31,7 @@ from fauna.shard.sqlite.chain.pruning import Pruning
 from fauna.shard.sqlite.chain.rewriting import Rewriting
 from fauna.shard.sqlite.connection import Configure, Handle, open_connection, open_for_thread
 from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.file_format import check_format, drop_left_shadows
+from fauna.shard.sqlite.file_format import check_format
 from fauna.shard.sqlite.history.shard_history import ShardHistory
 from fauna.shard.sqlite.history.versions_file import versions_file
 from fauna.shard.sqlite.page_caches import PageCache, PageCaches
@@ -49,7 +52,7 @@ from fauna.shard.sqlite.transactions.views import Views
 from fauna.shard.sqlite.wal.checkpoint import WalCheckpointer
 from fauna.shard.sqlite.wal.preallocate import WalPreallocator
 from fauna.shard.sqlite.writer import MOMENT_S, ShardFile
-from fauna.sqltypes import MustMove
+from fauna.sqltypes import INT64_MAX, MustMove
 from fauna.upgrade.virtual_indexes import rebuild_outdated
 
 if TYPE_CHECKING:
@@ -469,10 +472,16 @@ class SqliteShard:
 
         return ShadowTable(self, plan, terms, has_warned, self._open_reader)
 
-    def filled_shadow(self, plan: ShadowPlan, terms: TransactionOptions) -> FilledShadow:
+    def filled_shadow(self, plan: ShadowPlan, terms: TransactionOptions, after: FilledShadow | None = None) -> FilledShadow:
         from fauna.shard.sqlite.shadow_table import FilledTable
 
-        return FilledTable(self, plan, terms)
+        assert after is None or isinstance(after, FilledTable)
+        return FilledTable(self, plan, terms, after)
+
+    def drop_left_shadows(self) -> None:
+        for (name,) in list(self.autocommit_query(store.FIND_TABLES_BETWEEN, (SHADOW_IDS, INT64_MAX), inline=False)):
+            with suppress(FaunaError, apsw.FullError, apsw.IOError), self.file.upkeep():
+                self.file.run_own([(f'DROP TABLE "{name!s}"', ())])
 
     def sync(self) -> None:
         """Make the file have all commits so far, and make them durable there or in the log."""
@@ -541,7 +550,6 @@ class SqliteShard:
             raise _cannot_start(path, raised) from None
         try:
             check_format(handle.connection, path)
-            drop_left_shadows(handle.connection)
             rebuild_outdated(handle.connection, path)
             return handle
         except apsw.Error as raised:

@@ -89,7 +89,7 @@ class ShardFile:
     promised     the bytes of WAL that all logged commits may need; kept: those of the applied ones; room: the WAL's space
     failure      why the last commits could not be applied, or None
     has_written, changed   whether the exclusive transaction has written, and the tables whose rows it has changed
-    prebuilt     stands in for DDL statements; see shadow_table.py
+    prebuilt     what stands in for some DDL statements; see shadow_table.py
     """
 
     def __init__(self, shard: ShardParts, handle: Handle, checkpointer: WalCheckpointer, sealer: Sealer | None) -> None:
@@ -110,7 +110,7 @@ class ShardFile:
         self.generation = Generation()
         self.failure: FaunaError | None = None
         self.changed: set[str] = set()
-        self.prebuilt: Callable[[str], bool] | None = None
+        self.prebuilt: dict[str, Callable[[str], None]] = {}
         self.enforces_checks = True
         self._is_replaying: bool | None = None
         self._is_durable = False
@@ -319,7 +319,7 @@ class ShardFile:
         except BaseException:
             self.end()
             raise
-        self.has_written, self.changed, self.prebuilt = False, set(), None
+        self.has_written, self.changed, self.prebuilt = False, set(), {}
         if self.sealer is not None:
             self.sealer.begin()
 

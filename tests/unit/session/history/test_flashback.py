@@ -116,15 +116,12 @@ def test_a_table_that_cannot_go_back(node: Instance, session: Session) -> None:
     early = now(node)
     ask(session, "INSERT INTO t VALUES (1, 'a', 1)")
     ask(session, "CREATE TABLE u (id INT PRIMARY KEY)")
-    then = now(node)
-    ask(session, "ALTER TABLE t ADD COLUMN w INT")
-    refused(session, f"FLASHBACK TABLE t TO TIMESTAMP '{then}'", 1235, "before the definition of d.t was changed")
     refused(session, f"FLASHBACK TABLE u TO TIMESTAMP '{early}'", 1525, "table d.u did not exist at that time")
     refused(session, "FLASHBACK TABLE t TO TIMESTAMP '2001-01-01 00:00:00'", 1525, "the history begins at")
     refused(session, "FLASHBACK TABLE t TO TIMESTAMP '2037-01-01 00:00:00'", 1525, "in the future")
     refused(session, "FLASHBACK TABLE x TO TIMESTAMP NOW()", 1146, "doesn't exist")
     refused(session, "FLASHBACK TABLE t TO TIMESTAMP 'soon'", 1525, "expected a date and time")
-    refused(session, "FLASHBACK TABLE t", 1064, "syntax")
+    refused(session, "FLASHBACK TABLE t, u", 1064, "syntax")
 
 
 def test_a_table_without_a_primary_key_goes_back(node: Instance, session: Session) -> None:
@@ -192,8 +189,6 @@ def test_later_changes_are_in_the_way(node: Instance, session: Session) -> None:
     assert rows(session) == before
     refused(session, "FLASHBACK TRANSACTION 'nobody'", 1397, "Unknown transaction 'nobody'")
     refused(session, "FLASHBACK TRANSACTION '0:999999'", 1397, "Unknown transaction")
-    ask(session, "CREATE TABLE u (id INT PRIMARY KEY)")
-    refused(session, f"FLASHBACK TRANSACTION '{last_transaction(node)}'", 1235, "changed definitions")
 
 
 @pytest.mark.parametrize(

@@ -224,14 +224,16 @@ def test_rows_are_paired_by_their_primary_key(db: Database) -> None:
         assert sorted(changes) == [("DELETE", '{"k":"b"}'), ("UPDATE", '{"k":"c"}')]
 
 
-def test_a_restored_row_needs_a_partition(db: Database) -> None:
+def test_a_dropped_partition_comes_back(db: Database) -> None:
     db.execute("CREATE TABLE p (n INT PRIMARY KEY) PARTITION BY LIST (n) (PARTITION a VALUES IN (1), PARTITION b VALUES IN (7))")
     for statement in ("INSERT INTO p VALUES (1), (7)", "SET @t = NOW(6)", "ALTER TABLE p DROP PARTITION b"):
         db.execute(statement)
-    assert errno(db, "FLASHBACK TABLE p TO TIMESTAMP @t") == 1526
-    db.execute("ALTER TABLE p ADD PARTITION (PARTITION b VALUES IN (7))")
+    dropping = last(db)
     db.execute("FLASHBACK TABLE p TO TIMESTAMP @t")
     assert db.query("SELECT n FROM p PARTITION (b)") == [(7,)]
+    for statement in (f"FLASHBACK TRANSACTION '{last(db)}'", "DELETE FROM p", f"FLASHBACK TRANSACTION '{dropping}'"):
+        db.execute(statement)
+    assert db.query("SELECT n FROM p PARTITION (a, b)") == [(7,)]
 
 
 @pytest.mark.parametrize("kind", ["INT", "CHAR(2)"])
@@ -241,20 +243,17 @@ def test_rows_are_not_restored_to_the_shards_of_another_placement(db: Database, 
     db.execute(f"{create}, PRIMARY KEY (a)) SELECT seq AS a, seq * 7 AS b FROM seq_1_to_9")
     db.execute("SET @t = NOW(6)")
     db.execute(create + later)
-    try:
-        db.execute("FLASHBACK TABLE p TO TIMESTAMP @t")
-    except Error as refused:
-        assert refused.errno == 1235
-    else:
-        assert all(db.query(f"SELECT 1 FROM p WHERE b = '{n * 7}'") == [(1,)] for n in range(1, 10))
+    db.execute("FLASHBACK TABLE p TO TIMESTAMP @t")
+    assert all(db.query(f"SELECT 1 FROM p WHERE a = '{n}' AND b = '{n * 7}'") == [(1,)] for n in range(1, 10))
 
 
-def test_rows_that_collide_under_the_new_key_are_refused(db: Database) -> None:
+def test_rows_come_back_with_their_key(db: Database) -> None:
     db.execute("CREATE TABLE p (a INT PRIMARY KEY, b INT NOT NULL) SINGLE")
     for statement in ("INSERT INTO p VALUES (1, 5), (2, 5)", "SET @t = NOW(6)", "DELETE FROM p WHERE a = 2"):
         db.execute(statement)
     db.execute("ALTER TABLE p DROP PRIMARY KEY, ADD PRIMARY KEY (b)")
-    assert errno(db, "FLASHBACK TABLE p TO TIMESTAMP @t") == 1062
+    db.execute("FLASHBACK TABLE p TO TIMESTAMP @t")
+    assert db.query("SELECT a, b FROM p ORDER BY a") == [(1, 5), (2, 5)]
 
 
 def test_history_finds_exactly_its_key_and_keeps_a_reused_name_apart(db: Database) -> None:
@@ -377,7 +376,4 @@ def test_undo_gives_back_each_state(tmp_path, seed):
         for table, commit, _, before in reversed(done):
             undo(db, table, f"TRANSACTION '{commit}'", before)
         for table, _, time, before in rng.sample(done, 8):
-            try:
-                undo(db, table, f"TABLE {table} TO TIMESTAMP '{time}'", before)
-            except fauna.Error as refused:
-                assert refused.errno == 1235 and "SINGLE" not in TABLES[int(table[1:])]
+            undo(db, table, f"TABLE {table} TO TIMESTAMP '{time}'", before)

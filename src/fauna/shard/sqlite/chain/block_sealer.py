@@ -103,7 +103,7 @@ class Sealer:
             changes, defines = chain(captured.spool, self._to_read.changes()), captured.defines
         frontier, part = Frontier(), 0
         if self.prefix is not None:
-            frontier = self.prefix[0]
+            frontier, defines = self.prefix[0], True
             for packed in self.prefix[1]():
                 self._put_part(self.height + 1, part, packed)
                 part += 1
@@ -118,7 +118,7 @@ class Sealer:
         if self._sealing_height:
             return  # the block was adopted
         captured = self.captured
-        if not captured.images and captured.spool is None and not stamp.shards:
+        if not captured.images and captured.spool is None and not stamp.shards and self.prefix is None:
             return
         self._guard.start(None, inline=False)
         if self._ahead is None and captured.spool is None:

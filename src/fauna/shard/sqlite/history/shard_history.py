@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
+from itertools import chain, islice
 from typing import TYPE_CHECKING
 
 from fauna import native
+from fauna.sqltypes import Row
 
 if TYPE_CHECKING:
     from fauna.shard.interrupt import Watch
@@ -69,6 +71,30 @@ class ShardHistory:
         layout = self.versions.defined.history(name).layout_at(time_us)
         with watched(watch, UNDOING) as pace:
             return layout is not None and can_rewind(self.versions.chain, layout, self.versions.height_at(time_us), pace)
+
+    def rows_at(self, name: str, time_us: int, columns: Sequence[str], watch: Watch | None) -> Iterator[Sequence[Row]] | None:
+        """Return the batches of a dropped table's rows, or None if they are better read with SQL."""
+        from fauna.shard.sqlite.history.reading import watched
+        from fauna.shard.sqlite.history.replaying import replayed
+        from fauna.shard.sqlite.history.rewinding import CannotRewind
+
+        versions = self.versions
+        history, height = versions.defined.history(name), versions.height_at(time_us)
+        layout = history.layout_at(time_us)
+        if layout is None or not history.dropped_after(height) or versions.covers(name, height):
+            return None
+        places = [layout.columns.index(column) for column in columns]
+
+        def batches() -> Iterator[Sequence[Row]]:
+            with versions.chain.reading() as reader, watched(watch, "Reading the history") as pace:
+                for rows in replayed(reader, layout, history.stages[0].height, height, pace):
+                    yield rows if tuple(columns) == layout.columns else [tuple([row[at] for at in places]) for row in rows]
+
+        found = batches()
+        try:
+            return chain(list(islice(found, 1)), found)
+        except CannotRewind:
+            return None
 
     def declare(self, handle: Handle, table: str) -> bool:
         """Create the virtual table for a version table on a connection. Return False if there is no such table."""

@@ -444,7 +444,9 @@ class FileStatements:
         transaction.pin_snapshots()
         with file.defining(sorts=any(" INDEX " in sql for sql, _ in script)):
             for sql, params in script:
-                if file.prebuilt is None or not file.prebuilt(sql):
+                if sql in file.prebuilt:
+                    file.prebuilt[sql](sql)
+                else:
                     with without_needless_scan(file.handle.connection, sql):
                         self.write(sql, params)
                     file.define(sql)

@@ -235,6 +235,7 @@ def _versions(
     times = [(column, _time_of(column)) for column in pseudo]
     added = {} if period.kind == "AS OF" else _columns_as_added(past, lineage, period)
     for known in lineage:
+        known = _with_returned_columns(past, known, table)
         for layout in _layouts_in(past.layouts(known.id), period):
             values = _values(context, table, replace(known, schema=now.schema, name=now.name), now, layout, added)
             rowid = known.rowid_column.physical if known.rowid_column is not None else ROWID
@@ -249,6 +250,14 @@ def _versions(
                 (column, by_number.get(column.number) or Const(column.sql_type, True, None)) for column in to_policies
             ]
             yield PastVersions(layout.table, (*values, *times, *policy_values), rowid)
+
+
+def _with_returned_columns(past: PastReader, known: Table, table: Table) -> Table:
+    """Add the columns that were dropped instantly under this id, and that FLASHBACK has brought back."""
+    returned = {each.number for each in known.dropped_columns} & {column.number for column in table.columns}
+    earlier = [past.catalog_at(layout.row_start).table_by_id(known.id) or known for layout in past.layouts(known.id) if returned]
+    columns = {column.number: column for each in earlier for column in each.columns if column.number in returned}
+    return replace(known, columns=(*known.columns, *columns.values())) if columns else known
 
 
 def _columns_as_added(past: PastReader, lineage: Sequence[Table], period: Period) -> dict[int, Column]:
