@@ -225,9 +225,8 @@ def test_nothing_is_slower_for_who_is_not_recorded(tmp_path: Path) -> None:
         def calls() -> list[int]:
             found = []
             for text in ("SELECT b FROM t WHERE a = 1", "UPDATE t SET b = 1 - b WHERE a = 1"):
-                for _ in range(3):
-                    session.execute(text, inline=False)
-                found.append(meter.of(lambda text=text: session.execute(text, inline=False)).calls)
+                # A run also pays for whatever a background thread has just left to it, so the cheapest one counts.
+                found.append(min(meter.of(lambda text=text: session.execute(text, inline=False)).calls for _ in range(50)))
             return found
 
         before = calls()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import sys
 import threading
 from collections import Counter
@@ -53,11 +54,13 @@ class Meter:
     def of(self, run: Callable[[], object]) -> Work:
         self._now = Work()
         self._thread = threading.get_ident()
+        gc.disable()  # a collection would run the finalizers of other tests' objects
         sys.setprofile(self._called)
         try:
             run()
         finally:
             sys.setprofile(None)
+            gc.enable()
             done, self._now = self._now, Work()
         return done
 
