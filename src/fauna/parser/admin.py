@@ -229,7 +229,7 @@ def flashback(p: Stream) -> Statement:
     p.advance()
     what = p.expect_any("TABLE", "TRANSACTION", "DATABASE", "SCHEMA")
     if what == "TRANSACTION":
-        name, on_conflict = p.string(), _on_conflict(p)
+        name, on_conflict = operation(p, OR), _on_conflict(p)
         mode = _flashback_mode(p)
         return FlashbackTransaction(name, mode, on_conflict or _on_conflict(p))
     if what != "TABLE":

@@ -25,8 +25,8 @@ def without_change(draft: Draft, before: Table, after: Table, now: Table) -> Tab
     merge = _Merge(draft, now)
     versions = before, after, now
     schema, name = merge.value("the name", *[(each.schema, each.name) for each in versions])
-    numbered = [[(column.number, column.name) for column in each.columns] for each in versions]
-    names = dict(merge.parts("the name of column", *numbered, lambda pair: pair[0], lambda pair: pair[1]))
+    was, became, are = [[(column.number, column.name) for column in each.columns] for each in versions]
+    names = dict(merge.parts("the name of column", was, became, are, lambda pair: pair[0], lambda pair: pair[1]))
     b, a, n = [plain(under_name(draft.work, with_column_names(draft.work, each, names), schema, name)) for each in versions]
 
     def parts(what: str, of: Callable[[Table], Sequence[Any]], key: Callable[[Any], Hashable] = _name) -> tuple[Any, ...]:

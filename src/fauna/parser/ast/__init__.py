@@ -1413,7 +1413,7 @@ class ForkDatabase(Statement):
 class FlashbackTransaction(Statement):
     """FLASHBACK TRANSACTION name [ON CONFLICT on_conflict], which is "SKIP", "OVERWRITE" or absent."""
 
-    name: str
+    name: Expr
     mode: FlashbackMode = FlashbackMode()
     on_conflict: str = ""
 

@@ -19,8 +19,9 @@ _PAYLOAD_BYTES: Final = 1 << 18
 
 
 class Commit(NamedTuple):
-    """A commit: its block on each shard that it changed, its time, and the kinds of its changes by physical table."""
+    """A commit as it was named: its block on each shard that it changed, its time, and the kinds of its changes by physical table."""
 
+    name: str
     headers: Sequence[Header]
     time_us: int
     kinds: dict[str, set[int]]
@@ -42,7 +43,7 @@ def commit_named(session: State, name: str) -> Commit:
         for payload in payloads(shards[header.shard], header.height):
             for kind, table in native.compiled().kinds_in(payload):
                 kinds.setdefault(table, set()).add(kind)
-    return Commit(headers, max([header.time_us for header in headers]), kinds)
+    return Commit(name, headers, max([header.time_us for header in headers]), kinds)
 
 
 def payloads(shard: ChainedShard, height: int) -> Iterator[bytes]:

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 
 from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
 from fauna.catalog.schema import Table
-from fauna.errors import unsupported
 from fauna.execute.engine import workspace
 from fauna.parser import ast
 from fauna.result import Result
 from fauna.session.audit import hooks
+from fauna.session.evaluation import evaluate
 from fauna.session.flashback import cells, changed_rows, later_columns, matching, repeated, reporting, unique_values
 from fauna.session.flashback.commits import Commit, commit_named
 from fauna.session.flashback.constraints import check_constraints
@@ -40,8 +40,9 @@ if TYPE_CHECKING:
 
 
 def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
+    name = evaluate(session, ast.Cast(statement.name, ast.TypeName("CHAR")))[1]
     end_open_transaction(session, statement.mode)
-    commit = commit_named(session, statement.name)
+    commit = commit_named(session, "NULL" if name is None else str(name))
     if commit.changed_definitions:  # no lock is held here, and no transaction is open
         from fauna.session.rebuild.statements import undo_definitions  # most undos never need that package
 
@@ -51,8 +52,8 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
 
 def _undo_rows(session: State, statement: ast.FlashbackTransaction, commit: Commit) -> Result:
     with own_transaction(session, statement.mode) as own, _workspace(session) as space:
-        lineages = changed_rows.definitions_since(session, statement.name, commit)
-        undos = [Undo(space, statement.name, commit.time_us, each, session.remote is not None) for each in lineages]
+        lineages = changed_rows.definitions_since(session, commit.name, commit)
+        undos = [Undo(space, commit.name, commit.time_us, each, session.remote is not None) for each in lineages]
         tables = [undo.table for undo in undos]
         _admit(session, own, tables)
         history_of(session).catch_up(history_of(session).now_us())  # with the commits that the locks have waited for

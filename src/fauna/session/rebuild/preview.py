@@ -8,7 +8,7 @@ from __future__ import annotations
 import hashlib
 import json
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name
@@ -51,9 +51,9 @@ class Preview:
     def lose(self, table: Table, fingerprint: tuple[int, int]) -> None:
         self._hashed.update(ascii((table.schema, table.name, fingerprint)).encode())
 
-    def list_rows(self, merge: Merge, *, with_changes: bool) -> None:
+    def list_rows(self, merge: Merge, masked: Callable[[Table], frozenset[str]], *, with_changes: bool) -> None:
         """Keep some conflicts and changes.  `restored` is the row as it was, of which an undo may take only some cells."""
-        shapes = [RowShape(table, tuple(stored_names(table))) for table in merge.sides.values()]
+        shapes = [RowShape(table, tuple(stored_names(table))).masking(masked(table)) for table in merge.sides.values()]
         now = merge.sides["n"]
         for kind, kept in (("conflict", self._conflicts), ("change", self._changes))[: 1 + with_changes]:
             for op, *rows in merge.decisions(max(self._room - len(kept), 0), in_conflict=kind == "conflict"):

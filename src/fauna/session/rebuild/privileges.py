@@ -13,6 +13,7 @@ from fauna.catalog.lineage import lineage
 from fauna.catalog.literals import quote_name
 from fauna.catalog.past_columns import decrypt_place, protected_since
 from fauna.catalog.schema import Catalog, Database, Relation, Table, View
+from fauna.changes.later_secrets import masked_since
 from fauna.ddl.rebuild.goal import Goal, plain
 from fauna.errors import unsupported
 from fauna.parser.privilege_words import DECRYPT
@@ -22,11 +23,13 @@ from fauna.session.privileges.check import hide_values, must_hold
 from fauna.session.privileges.definers import definer_of
 from fauna.session.privileges.required import SET_USER
 from fauna.session.privileges.row_visibility import must_read_past, must_see_all
+from fauna.session.system_time import fate_of
 
 if TYPE_CHECKING:
     from fauna.session.state import State
 
 _WHAT: Final = "FLASHBACK or FORK"
+_OF_ROUTINES: Final = ("CREATE ROUTINE", "ALTER ROUTINE")
 
 
 def must_read_database(session: State, past: Catalog, name: str, time_us: int) -> None:
@@ -46,6 +49,11 @@ def must_read_database(session: State, past: Catalog, name: str, time_us: int) -
     definers = {each.definer for each in (*database.procedures.values(), *database.functions.values())}
     if definers - {own_definer(session)} and not sees_all_routines(granted):
         must_hold(session, [RequiredPrivilege("SELECT", "mysql", "proc")])
+
+
+def masked(session: State, then: Table) -> frozenset[str]:
+    """Return the columns of an earlier definition whose values a preview must not show."""
+    return masked_since(then, fate_of(session, then, session.storage.catalog).granted, session.security.may_decrypt)
 
 
 def own_definer(session: State) -> str:
@@ -149,9 +157,6 @@ def _of_databases(session: State, goal: Goal) -> Iterator[RequiredPrivilege]:
             for key, program in new.items():
                 if old.get(key) != program:
                     yield from _of_definer(session, program.definer)
-
-
-_OF_ROUTINES: Final = ("CREATE ROUTINE", "ALTER ROUTINE")
 
 
 def _on(relation: Relation, *privileges: str) -> list[RequiredPrivilege]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, closing
+from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna.catalog import difference
@@ -125,7 +126,7 @@ class _Rebuild:
                 merge = Merge(session, site, self._scratch(), copy, self._request.on_conflict)
                 merge.decide()
                 preview.count(copy.table, merge.counts())
-                preview.list_rows(merge, with_changes=mode.dry_run)
+                preview.list_rows(merge, partial(privileges.masked, session), with_changes=mode.dry_run)
                 if is_previewed:
                     preview.lose(copy.table, fingerprint(merge.sides["n"], merge.at_stake()))
                 if copy.undone is not None:

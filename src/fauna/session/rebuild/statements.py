@@ -6,6 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, cast
 
 from fauna.access.privileges import RequiredPrivilege
+from fauna.catalog import difference
 from fauna.catalog.lineage import present_table
 from fauna.catalog.schema import Catalog, Table, is_reserved
 from fauna.catalog.sqlite import store
@@ -23,6 +24,7 @@ from fauna.session.flashback import table as in_place
 from fauna.session.flashback.commits import Commit
 from fauna.session.flashback.steps import chained_shards, end_open_transaction, history_of
 from fauna.session.privileges.check import must_hold
+from fauna.session.privileges.row_visibility import must_read_past
 from fauna.session.rebuild import privileges
 from fauna.session.rebuild.run import Request, rebuild
 from fauna.session.system_time import named_time
@@ -193,12 +195,15 @@ def undo_definitions(session: State, statement: ast.FlashbackTransaction, commit
     before, after = _catalog_at(session, time_us - 1), _catalog_at(session, time_us)
     entries = store.changed_entries(before, after)
     if not entries or before.slots != after.slots or all(is_reserved(entry[1]) for entry in entries):
-        raise unsupported(f"FLASHBACK TRANSACTION '{statement.name}', which changed accounts, shards or the server's own tables")
+        raise unsupported(f"FLASHBACK TRANSACTION '{commit.name}', which changed accounts, shards or the server's own tables")
     for name in {entry[1] for entry in entries if entry[0] != "table" and not is_reserved(entry[1])}:
         must_hold(session, [RequiredPrivilege("SELECT", name)])
         if before.database(name) is not None and past.was_database_dropped(name, time_us - 1):
             privileges.must_read_database(session, before, name, time_us - 1)
+    for table in (*difference.lost_tables(before, after), *difference.made_tables(before, after)):
+        if before.table_by_id(table.id) != after.table_by_id(table.id):
+            must_read_past(session, table)
     written = {name for name, kinds in commit.kinds.items() if kinds & {INSERT, UPDATE, DELETE}}
     plan = partial(plans.undo_commit, before=before, after=after, time_us=time_us, written=written)
-    done = SqlError(1020, "HY000", f"Transaction '{statement.name}' has already been undone: nothing of it is left")
+    done = SqlError(1020, "HY000", f"Transaction '{commit.name}' has already been undone: nothing of it is left")
     return rebuild(session, Request(plan, statement.mode, cast(OnConflict, statement.on_conflict), done))

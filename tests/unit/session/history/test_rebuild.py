@@ -228,6 +228,14 @@ def test_an_account_gets_only_what_it_may_read(run):
     run.account("ALL ON d.*").refused("FLASHBACK DATABASE d", 1044)
 
 
+def test_a_preview_masks_what_has_been_dropped_since(run):
+    undo = run.commit("TRUNCATE t")
+    run("ALTER TABLE t DROP v")
+    preview = run.account("ALL ON d.*")(f"{undo} DRY RUN")
+    assert preview[0][8] == 2 and "9.50" in repr(preview) and "apple" not in repr(preview)
+    run.account("ALL ON d.p").refused(f"{undo} DRY RUN", 1142)
+
+
 def test_pruned_rows_stay_gone(run):
     run("ALTER TABLE t SYSTEM_VERSIONING_RETENTION = '1 second'; DROP TABLE t")
     time.sleep(1.1)
