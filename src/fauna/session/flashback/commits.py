@@ -19,7 +19,7 @@ _PAYLOAD_BYTES: Final = 1 << 18
 
 
 class Commit(NamedTuple):
-    """A commit as it was named: its block on each shard that it changed, its time, and the kinds of its changes by physical table."""
+    """A commit: its given name, its block on each shard that it changed, its time, and its kinds of changes by physical table."""
 
     name: str
     headers: Sequence[Header]
