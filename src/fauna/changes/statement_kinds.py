@@ -138,8 +138,11 @@ def _verb(before: object, after: object) -> str:
 
 
 def _tables(entries: dict[tuple[str, ...], str | None]) -> TableDefinitions:
+    """Load the tables without `origin`, which the first TRUNCATE sets."""
     found = [(schema, name, text) for (kind, schema, name), text in entries.items() if kind == "table" and text is not None]
-    return TableDefinitions({(schema, name): store.load_table(schema, name, text) for schema, name, text in found})
+    return TableDefinitions(
+        {(schema, name): replace(store.load_table(schema, name, text), origin=0) for schema, name, text in found}
+    )
 
 
 def _of_definitions(

@@ -70,6 +70,14 @@ def test_an_agent_previews_applies_and_undoes(client, count):
         assert list(db.diff("shop", old_time=time)) == []
         interfere(agent, db)
         assert {each.name for each in db.diff("shop", old_time=time)} == {"customers", "orders", "notes", "log"}
+        for sql, kinds in (
+            ("ALTER TABLE log ADD n INT", "ALTER TABLE"),
+            ("TRUNCATE log", "TRUNCATE TABLE"),
+            ("DROP TABLE log", "DROP TABLE"),
+        ):
+            db.execute(sql)
+            assert db.commits(1)[0].statements == kinds
+        assert db.query("SELECT statements FROM fauna.transactions WHERE gtrid = @@last_commit").scalar() == kinds
     assert problems(client) == []
 
 

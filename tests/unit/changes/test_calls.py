@@ -289,6 +289,7 @@ def test_a_commit_names_the_kinds_of_its_statements(db: Database) -> None:
         "DELETE FROM t WHERE id = 3": "DELETE",
         "CREATE TABLE c (id INT PRIMARY KEY, t INT, FOREIGN KEY (t) REFERENCES t (id))": "CREATE TABLE",
         "CREATE TABLE u LIKE t": "CREATE TABLE",
+        "TRUNCATE TABLE u": "TRUNCATE TABLE",
         "INSERT INTO u SELECT * FROM t": "INSERT",
         "ALTER TABLE u ADD w INT": "ALTER TABLE",
         "ALTER TABLE u MODIFY v TINYINT": "ALTER TABLE",
