@@ -71,6 +71,13 @@ def test_a_preview_shows_what_is_applied(agent, db):
     assert agent("query", sql="SELECT total FROM orders WHERE code = 'o1'")["rows"] == [[1]]
 
 
+def test_a_fork_is_made_and_undone(agent, db):
+    commit = agent("fork", database="shop", to="trial")["commit"]
+    assert [each.name for each in db.diff("shop", "trial")] == []
+    agent.apply(agent("preview_undo", commit=commit))
+    assert not db.query("SHOW DATABASES LIKE 'trial'")
+
+
 def test_what_could_not_be_undone_is_refused(agent, db, tmp_path):
     for sql in (
         "CREATE SEQUENCE s",

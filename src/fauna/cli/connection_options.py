@@ -7,10 +7,20 @@ import sys
 
 from fauna.cli.sql import connector
 from fauna.errors import StartError
+from fauna.link.address import options_of
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
 
 NO_SERVER = 2003
+
+
+def without_database(args: argparse.Namespace) -> tuple[Link, str | None]:
+    """Connect without selecting the database that the flags name, and also return that name.
+
+    It may have been dropped: a server would then refuse the connection, and a directory would create it again.
+    """
+    named = args.database or (options_of(args.uri).get("database") if args.uri else None)
+    return linked(argparse.Namespace(**vars(args) | {"database": None if args.path else ""}), existing=True), named
 
 
 def linked(args: argparse.Namespace, *, existing: bool = False) -> Link:

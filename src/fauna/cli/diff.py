@@ -17,7 +17,7 @@ from collections import Counter
 from collections.abc import Iterable
 from contextlib import closing
 
-from fauna.cli.connection_options import linked
+from fauna.cli.connection_options import without_database
 from fauna.cli.sql import add_connection
 from fauna.cli.sql import words as words
 from fauna.client.definitions import Side
@@ -58,7 +58,7 @@ def run(args: argparse.Namespace) -> int:
         print(f"faunadb diff: give a second database, or a time as in {printable(args.old.database)}@15m", file=sys.stderr)
         return FAILURE
     new = args.new or Side(args.old.database)
-    with closing(linked(args, existing=True)) as link:
+    with closing(without_database(args)[0]) as link:
         with closing(differences(link, args.old, new, args.table, rows=not args.no_rows, progress=_show_progress)) as found:
             return int(_print(found, args))
 

@@ -14,12 +14,11 @@ from __future__ import annotations
 import argparse
 import sys
 from collections.abc import Iterator
-from contextlib import closing
 from dataclasses import asdict
 from datetime import datetime
 from typing import Final
 
-from fauna.cli.connection_options import linked
+from fauna.cli.connection_options import without_database
 from fauna.cli.sql import add_connection
 from fauna.cli.sql import words as words
 from fauna.client.moments import typed_time
@@ -61,12 +60,11 @@ def run(args: argparse.Namespace) -> int:
     if args.commit is not None and any((args.table, args.by, args.since, args.until)):
         return _refuse("--table, --by, --since and --until filter the list; a commit is always undone as a whole", 2)
     asks = sys.stdin.isatty() and sys.stdout.isatty() and not args.json
-    with closing(Database(linked(args, existing=True))) as db:
+    link, database = without_database(args)
+    with Database(link) as db:
         commit = args.commit
         if commit is None:
-            found = db.commits(
-                args.limit, database=args.database, table=args.table, user=args.by, since=args.since, until=args.until
-            )
+            found = db.commits(args.limit, database=database, table=args.table, user=args.by, since=args.since, until=args.until)
             print(as_json([asdict(each) for each in found], 1) if args.json else "\n".join(_listing(found)))
             commit = _answer("Id of the commit to undo (Enter for none): ") if asks and found else ""
         return _undo(db, commit, args, asks) if commit or args.commit is not None else 0

@@ -99,6 +99,16 @@ def test_a_conflict_needs_a_choice_and_a_stale_preview_is_refused(db, mistake, c
     assert (command("undo", mistake, "--yes", "--on-conflict", choice)[0], prices(db)) == (0, expected)
 
 
+def test_a_dropped_database_is_listed_and_brought_back(db, connect_args, mistake, command):
+    name = connect_args["database"]
+    db.execute(f"DROP DATABASE {name}")
+    [dropped] = json.loads(command("undo", "--json", "-n", "1")[1])
+    status, text = command("undo", dropped["id"], "--yes")
+    assert (dropped["statements"], status) == ("DROP DATABASE", 0) and f"+ table {name}.products" in text
+    db.execute(f"USE {name}")
+    assert prices(db) == [0, 0]
+
+
 def test_the_rows_of_two_times_differ_as_a_model_says(db, connect_args):
     """Applying the differences to the earlier rows gives the later ones, and none of them is needless."""
     choose = random.Random(88)
@@ -153,6 +163,7 @@ def test_two_databases_and_two_times_differ_in_definitions(db, connect_args, com
         ):
             db.execute(sql)
         assert command("diff", f"{name}_2", name) == (0, "")
+        time = now(db)
         for sql in (
             "ALTER TABLE t DROP b, ADD c INT DEFAULT 3", "UPDATE t SET a = 9 WHERE id = 2", "DROP TABLE gone", "DROP TRIGGER g",
             "CREATE OR REPLACE VIEW v AS SELECT a FROM t", "DROP PROCEDURE p", "CREATE FUNCTION f() RETURNS INT RETURN 1",
@@ -165,6 +176,8 @@ def test_two_databases_and_two_times_differ_in_definitions(db, connect_args, com
             "~ event e", "+ function f", "- procedure p", "- table gone", "~ table t", "- trigger g", "~ view v", "- gone  a=1",
             "~ t  id=2  a: 2 -> 9", "Rows of gone: 1 removed", "Rows of t: 1 changed",
         ]  # fmt: skip
+        assert command("diff", f"{name}@{time:%Y-%m-%d %H:%M:%S.%f}") == (1, text)
+        assert command("diff", f"{name}@{time.isoformat()}", f"{name}_2") == (0, "")
         *_, row, counts = map(json.loads, command("diff", f"{name}_2", name, "--table", "t", "--json")[1].splitlines())
         assert (row["old"], row["new"], counts["changed"]) == ({"id": 2, "a": 2, "b": 2}, {"id": 2, "a": 9, "c": 3}, 1)
     finally:
