@@ -17,6 +17,8 @@ from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.sqlite.rebuild import keeps_ciphertext, rebuilt_value
 from fauna.ddl.sqlite.stored_expressions import stored_expression
 from fauna.errors import SqlError
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.plan.context import StatementContext, current, using
 from fauna.session.ddl.ddl_context import ddl_context
 from fauna.session.flashback import cells
@@ -116,8 +118,9 @@ def _added(session: State, undo: Undo, form: _Form, steady: set[str]) -> str:
     if column.secret and column.nullable and column.default is None and not column.default_expr:
         return "NULL"
     work = _work(session, "")
-    read = map(table.column, names_in(work.context.parse_expression(column.default_expr))) if column.default_expr else ()
-    if column.secret or column.generated or any(each is not None and each.physical not in steady for each in read):
+    default = work.context.parse_expression(column.default_expr or "NULL")
+    reads_others = any(each is not None and each.physical not in steady for each in map(table.column, names_in(default)))
+    if column.secret or column.generated or reads_others or any(isinstance(each, ast.NextValue) for each in walk(default)):
         return _UNKNOWN
     return rebuilt_value(work, table, table, column, {})
 

@@ -8,12 +8,12 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from fauna.catalog.literals import plain_text
-from fauna.catalog.schema import MASK
+from fauna.catalog.schema import MASK, Column
 from fauna.errors import SqlError, error
 from fauna.session.flashback import cells
 from fauna.session.flashback.preview import Difference, Preview, encoded
 from fauna.session.flashback.undo import ROW_ID, Undo, any_of, is_stored, is_unknown, is_unknown_sql, key_names, listed
-from fauna.sqltypes import CHARS, Stored
+from fauna.sqltypes import BYTES, CHARS, UBIGINT_TYPE, Kind, Stored
 
 _NAMED_MAX: Final = 5
 _COLUMNS_MAX: Final = 4
@@ -29,12 +29,19 @@ def row_name(undo: Undo, table: str, condition: str) -> str:
     [values] = undo.space.rows(f"SELECT {', '.join(key_names(undo.key))} FROM {table} WHERE {condition}")
     if not undo.key:
         return f"{undo.label}(row {values[0]})"
-    shown = []
-    for (column, _), value in zip(undo.key, values, strict=True):
-        text = MASK if column.secret else "?" if value is None or is_unknown(value) else plain_text(value, column.sql_type)
-        text = text[:_VALUE_CHARACTERS]
-        shown.append(f"{column.name}={text!r}" if column.sql_type.kind in CHARS else f"{column.name}={text}")
+    shown = [f"{column.name}={_shown(column, value)}" for (column, _), value in zip(undo.key, values, strict=True)]
     return f"{undo.label}({', '.join(shown)})"
+
+
+def _shown(column: Column, value: Stored) -> str:
+    if column.secret:
+        return MASK
+    if value is None or is_unknown(value):
+        return "?"
+    if isinstance(value, bytes) and column.sql_type.kind in BYTES:
+        return f"0x{value.hex()[:_VALUE_CHARACTERS]}"
+    text = plain_text(value, UBIGINT_TYPE if column.sql_type.kind is Kind.BIT else column.sql_type)[:_VALUE_CHARACTERS]
+    return repr(text) if column.sql_type.kind in CHARS else text
 
 
 def count(undo: Undo, condition: str) -> int:
