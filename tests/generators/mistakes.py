@@ -129,7 +129,7 @@ class Case:
     def alter(self) -> None:
         dice, number = self.dice, next(self.fresh)
         name = dice.choice([name for name in self.names if name not in ("k", "a", "u")] or [""])
-        kind = dice.choice(("add", "drop", "rename", "retype", "retype key", "key", "rebuild", "move"))
+        kind = dice.choice(("add", "drop", "rename", "retype", "retype key", "key", "rebuild", "move", "undrop", "flashback"))
         if kind == "add":
             self.names[f"x{number}"], self.added[f"x{number}"] = f"x{number}", number
             change = f"ADD x{number} INT NOT NULL DEFAULT {number} {dice.choice(('', 'FIRST'))}"
@@ -149,6 +149,18 @@ class Case:
         elif kind == "move":
             self.run(f"RENAME TABLE {self.table} TO m{self.seed}_{number}")
             self.table, change = f"m{self.seed}_{number}", "COMMENT 'moved'"
+        elif kind == "undrop":
+            self.run(f"DROP TABLE {self.table}")
+            self.run(f"FLASHBACK TABLE {self.table}")
+            change = "COMMENT 'back'"
+        elif kind == "flashback":
+            [(before,)] = self.run("SELECT CONCAT(NOW(6))")
+            self.run(
+                f"ALTER TABLE {self.table} {f'DROP {self.names[name]}' if name else 'ADD gone INT'}, MODIFY a BIGINT NOT NULL"
+            )
+            self.settle(self.table)
+            self.run(f"FLASHBACK TABLE {self.table} TO TIMESTAMP '{before}'")
+            change = "COMMENT 'back'"
         else:
             change = "FORCE"
         self.run(f"ALTER TABLE {self.table} {change}")

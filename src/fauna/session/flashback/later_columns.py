@@ -82,11 +82,13 @@ def has_form_of(column: Column, other: Column) -> bool:
 
 
 def _stored_form(column: Column) -> object:
-    return column.sql_type, column.declared, column.secret, column.type_changes, is_stored(column)
+    return column.sql_type, column.declared, column.secret, is_stored(column)
 
 
 def _forms(definitions: Sequence[Table]) -> dict[str, list[_Form]]:
-    """Return the forms that each column has had, without those that a later FLASHBACK has taken back."""
+    """Return the forms that each column has had, without those between two equal ones.
+
+    An old value is then restored exactly after a lossy ALTER TABLE has been undone."""
     found: dict[str, list[_Form]] = {}
     for place, table in enumerate(definitions):
         for column in table.columns:

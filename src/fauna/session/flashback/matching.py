@@ -51,8 +51,9 @@ def match(session: State, undo: Undo, present: PresentRows) -> None:
     former = undo.key_of(undo.then)
     kept = [(known[column.physical], length) for column, length in former if column.physical in known]
     if undo.has_no_key:
-        _by_key(undo, present, "1", has_successors=undo.on_cluster)
+        _by_key(undo, present, "1", has_successors=undo.on_cluster or len(undo.stored_tables) > 1)
         if not undo.on_cluster:  # a cluster never reuses an id
+            _without_other_successors(undo)
             _without_reused_ids(session, undo)
     elif undo.key and all(name in known for name in key_names(undo.key)):
         _by_key(undo, present, same_key(kept, "t", "m") if kept and has_other_key(undo) else "1", has_successors=True)
@@ -115,6 +116,14 @@ def _by_values(undo: Undo, present: PresentRows, names: list[str]) -> None:
 def _not_identified(undo: Undo) -> SqlError:
     advice = "undo that ALTER TABLE first, or copy the old values from FOR SYSTEM_TIME AS OF"
     return error("CANNOT_UNDO", undo.name, f"the key of {undo.label} has changed, and no longer identifies its rows; {advice}")
+
+
+def _without_other_successors(undo: Undo) -> None:
+    """Take a row with the id of a deleted one for that row only if it has its values, as after a rebuild of an earlier time."""
+    is_same = same([name for name in cells.compared(undo) if name in undo.cells], "t", "m")
+    back = f"SELECT 1 FROM {undo.found} AS t WHERE t.{ROW_ID} = m.{ROW_ID} AND {is_same}"
+    others = f"SELECT n FROM {_deleted(undo)} AND NOT EXISTS ({back})"
+    undo.space.run(f"UPDATE {undo.plan} SET t = NULL WHERE t NOT NULL AND n IN ({others})")
 
 
 def _without_reused_ids(session: State, undo: Undo) -> None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import product
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -18,7 +19,7 @@ from fauna.errors import SqlError, error
 from fauna.session.flashback import cells
 from fauna.session.flashback.later_columns import has_form_of
 from fauna.session.flashback.steps import chained_shards, distinct_shards, history_of
-from fauna.session.flashback.undo import ROW_ID, Undo, key_names, listed, stored_name
+from fauna.session.flashback.undo import ROW_ID, Undo, all_of, any_of, key_names, listed, parts_of, stored_name
 from fauna.shard.row_versions import Turn
 from fauna.sql.runtime.collation import casefold_key
 from fauna.sqltypes import CHARS, Stored
@@ -110,8 +111,13 @@ def must_not_be_undone(session: State, samples: Sequence[Sample]) -> None:
 def pass_over_returned_rows(session: State, sample: Sample) -> None:
     """Keep rows without a key from coming back twice, when an undo with ON CONFLICT is repeated."""
     undo = sample.undo
-    for kind in ("NOT IN", "IN") if not undo.key_of(undo.then) else ():  # deleted by the commit, and since
-        missing = f"t IS NULL AND n IN (SELECT n FROM {undo.was}) AND n {kind} (SELECT n FROM {undo.made})"
+    if undo.key_of(undo.then):
+        return
+    # ON CONFLICT SKIP may have left out rows with unique values.  Those that came back are now duplicates of themselves.
+    keys = [key_names(parts_of(undo.table, index)) for index in undo.table.indexes if index.unique]
+    groups = dict.fromkeys([all_of(()), all_of(any_of(f"{name} IS NULL" for name in key) for key in keys)])
+    for kind, group in product(("NOT IN", "IN"), groups):  # deleted by the commit, and since
+        missing = f"t IS NULL AND n IN (SELECT n FROM {undo.was} WHERE {group}) AND n {kind} (SELECT n FROM {undo.made})"
         numbers = sample.numbers(missing)
         if numbers and (reversals := _reversals(session, sample, numbers, as_deleted=True)) and _stands(session, reversals):
             undo.space.run(f"UPDATE {undo.plan} SET applies = 0, conflict = 0 WHERE {missing}")

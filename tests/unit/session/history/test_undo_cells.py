@@ -173,6 +173,27 @@ def test_a_dropped_table_must_come_back_first(db: Database) -> None:
     refused(db, undo, 1235, "table d.t has been dropped")
 
 
+def test_rows_that_a_flashback_of_the_table_has_restored_do_not_come_back_twice(db: Database) -> None:
+    undo = run(db, "CREATE TABLE t (n INT); INSERT INTO t VALUES (1), (2); SET @then = NOW(6); DELETE FROM t")
+    run(db, "ALTER TABLE t ADD m INT; FLASHBACK TABLE t TO TIMESTAMP @then")
+    refused(db, undo, 1020, "already been undone")
+
+
+def test_a_column_that_a_flashback_has_removed_is_not_taken_for_a_later_one(db: Database) -> None:
+    run(
+        db, "CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (1); SET @then = NOW(6); ALTER TABLE t ADD x INT DEFAULT 5"
+    )
+    undo = run(db, "UPDATE t SET x = 0")
+    run(db, f"FLASHBACK TABLE t TO TIMESTAMP @then; ALTER TABLE t ADD y INT DEFAULT 0; {undo}")
+    assert rows(db) == [(1, 0)]
+
+
+def test_a_flashback_takes_a_lossy_conversion_back(db: Database) -> None:
+    undo = run(db, "CREATE TABLE t (id INT PRIMARY KEY, n DECIMAL(5,1)); INSERT INTO t VALUES (1, 9.5); UPDATE t SET n = 0.5")
+    run(db, f"{run(db, 'ALTER TABLE t MODIFY n INT')}; {undo}")
+    assert rows(db) == [(1, 9.5)]
+
+
 def test_secrets_stay_secret_and_shredded(db: Database) -> None:
     run(db, "CREATE TABLE t (id INT PRIMARY KEY, card TEXT ENCRYPTED, pw VARCHAR(99), n INT)")
     of_card = run(db, "INSERT INTO t VALUES (1, 'hush1', 'hush', 1), (2, 'hush2', 'hush', 1); UPDATE t SET card = 'x'")
