@@ -10,7 +10,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from itertools import batched, product
+from itertools import batched, count, product
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna.catalog.lineage import lineage
@@ -63,6 +63,7 @@ class Merge:
         self.sides = {"b": copy.source.table, "a": copy.undone.left.table if copy.undone else copy.present, "n": copy.present}
         self._columns = [column for column in copy.table.columns if not column.generated]
         self._key: list[str] = []
+        self._copies = count()
 
     # ── deciding ──
 
@@ -73,6 +74,7 @@ class Merge:
         with using(StatementContext(strict=False, storing=True)):
             self._load()
             self._scratch.make("decisions", _DECISIONS)
+            self._scratch.optimize([], self._session.watch)  # it also keeps the next user from reusing these tables
             self._key = next((key for key in self._keys() if self._is_unique(key)), [])
             if self._key == [ROWID] and self._copy.undone is not None and self._session.remote is None:
                 self._forget_reused_ids(self._copy.undone.left.time_us)
@@ -117,13 +119,24 @@ class Merge:
             return
         for key in dict.fromkeys([tuple([column.number for column in key_columns(each)]) for each in sides]):
             found = [[_numbered(each, number) for each in sides] for number in key]
-            if key and all(None not in versions and _are_comparable(versions) for versions in found):
-                yield [f"c{number}" for number in key]
+            columns = [[each for each in versions if each is not None] for versions in found]
+            if key and all(len(versions) == len(sides) and len({each.secret for each in versions}) == 1 for versions in columns):
+                yield [self._comparable(versions) for versions in columns]
         if all(each.rowid_column is None and (each.row_key or self._session.remote is None) for each in sides):
             yield [ROWID]
 
+    def _comparable(self, versions: Sequence[Column]) -> str:
+        """Return the name under which all sides have a key column's values in one form: if necessary, a converted copy's."""
+        *others, now = versions
+        if all(keeps_values(each.sql_type, now.sql_type) or keeps_values(now.sql_type, each.sql_type) for each in others):
+            return now.physical
+        name = f"key{next(self._copies)}"
+        for side in self.sides:
+            self._query(f"ALTER TABLE {side} ADD COLUMN {name} ANY")
+            self._query(f"UPDATE {side} SET {name} = {self._value(side, self.sides['n'], now)}")
+        return name
+
     def _is_unique(self, key: list[str]) -> bool:
-        self._scratch.optimize([], self._session.watch)
         for side, table in self.sides.items():
             self._query(f"CREATE INDEX IF NOT EXISTS {side}_{'_'.join(key)} ON {side} ({', '.join(key)})")
             is_own = key in ([ROWID], [column.physical for column in key_columns(table)])
@@ -158,7 +171,9 @@ class Merge:
         differs = chained("OR", [self._differs(column, each) for column, each in zip(self._columns, restores, strict=True)])
         present = f"FROM n LEFT JOIN a ON {joined('a', 'n')} LEFT JOIN b ON {joined('b', 'n')} WHERE"
         is_reused = "0" if self._key == [ROWID] else f"NOT {is_restored}"  # a later row may have any hidden id
-        later = f"NOT EXISTS (SELECT 1 FROM n WHERE {joined('b', 'n')} AND {is_restored if self._key == [ROWID] else 1})"
+        later = f"NOT EXISTS (SELECT 1 FROM n WHERE {joined('b', 'n')})"
+        if self._key == [ROWID]:
+            later = f"{not self._has_returned_rows():d}"
         everything, rows = f"'{'1' * len(self._columns)}'", "SELECT b.rowid, a.rowid, n.rowid"
         return [
             f"{rows}, iif({differs}, 'UPDATE', ''), {conflict}, {cells} {present} a.rowid NOT NULL AND b.rowid NOT NULL",
@@ -171,6 +186,17 @@ class Merge:
             f"SELECT b.rowid, NULL, NULL, 'INSERT', 0, {everything} FROM b "
             f"WHERE {self._may_have_removed_rows:d} AND NOT EXISTS (SELECT 1 FROM a WHERE {joined('a', 'b')}) AND {later}",
         ]
+
+    def _has_returned_rows(self) -> bool:
+        """Tell whether a rebuild has already brought back most of the removed rows, which have no key that would show it."""
+        before, now = self.sides["b"], self.sides["n"]
+        if self._copy.undone is None or self.sides["a"].created == now.created:
+            return False
+        common = [each for each in now.columns if not each.generated and _numbered(before, each.number)]
+        values = [", ".join(["1", *[self._value(side, now, each) for each in common]]) for side in "bn"]
+        removed = f"SELECT {values[0]} FROM b WHERE {ROWID} NOT IN (SELECT {ROWID} FROM a)"
+        missing = f"SELECT count(*) FROM ({removed} EXCEPT SELECT {values[1]} FROM n)"
+        return bool(self._query(f"SELECT 1 WHERE 2 * ({missing}) < (SELECT count(*) FROM ({removed} UNION {removed}))"))
 
     @property
     def _may_have_removed_rows(self) -> bool:
@@ -247,7 +273,9 @@ class Merge:
         previous = previous and replace(previous, auto_increment=column.auto_increment)
         sql = rebuild.copied_value(self._work, source, table, column, previous)
         named = [f"{side}.{name} AS {name}" for name in stored_names(source) if name in _NAME.findall(sql)]
-        return f"{side}.{sql}" if sql == column.physical else f"(SELECT {sql} FROM (SELECT {', '.join(named or ['1'])}))"
+        return (
+            f"{side}.{sql}" if sql == column.physical else f"(SELECT {sql} FROM (SELECT {', '.join([f'{side}.rowid', *named])}))"
+        )
 
     def _must_keep_secrets(self) -> None:
         """Refuse to combine versions in which a secret column is stored in different ways."""
@@ -266,7 +294,7 @@ class Merge:
 
     def counts(self) -> Counter[str]:
         """Return the number of rows by operation, and under 'conflicts' those in conflict."""
-        found = Counter({str(op): int(str(count)) for op, count in self._query("SELECT op, count(*) FROM decisions GROUP BY 1")})
+        found = Counter({str(op): int(str(rows)) for op, rows in self._query("SELECT op, count(*) FROM decisions GROUP BY 1")})
         found["conflicts"] = int(str(self._query("SELECT count(*) FROM decisions WHERE conflict")[0][0]))
         del found[""]
         return found
@@ -286,14 +314,15 @@ class Merge:
         query = f"SELECT op, b_at, a_at, n_at FROM decisions WHERE {condition} ORDER BY op <> 'DELETE', rowid LIMIT {limit}"
         for op, *places in self._query(query):
             rows = [
-                self._query(f"SELECT * FROM {side} WHERE rowid = {at or 0!s}") for side, at in zip("ban", places, strict=True)
+                self._query(f"SELECT {self._stored(side)} FROM {side} WHERE rowid = {at or 0!s}")
+                for side, at in zip("ban", places, strict=True)
             ]
             yield Decision(str(op) or ("UPDATE" if places[0] else "DELETE"), *[next(iter(each), None) for each in rows])
 
     def at_stake(self) -> Batches:
         """Yield the present rows that are deleted or in conflict, or, if no commit is undone, changed in any way."""
         condition = "conflict OR op = 'DELETE'" if self._copy.undone is not None else "n_at NOT NULL"
-        return self._batches(f"SELECT n.* FROM {_JOINED} WHERE {condition}")
+        return self._batches(f"SELECT {self._stored('n')} FROM {_JOINED} WHERE {condition}")
 
     def build(self, catalog: Catalog) -> None:
         """Compute the rows, and raise the error of a value that does not fit or of a duplicate.  `catalog` has the table."""
@@ -325,6 +354,9 @@ class Merge:
     def rows(self) -> Batches:
         return self._batches(f"SELECT {', '.join(stored_names(self._copy.table))} FROM {self._copy.table.physical}")
 
+    def _stored(self, side: str) -> str:
+        return ", ".join([f"{side}.{name}" for name in stored_names(self.sides[side])])
+
     def _batches(self, sql: str) -> Batches:
         return fetched(self._scratch.query(sql, (), self._session.watch, lambda: None))
 
@@ -340,13 +372,3 @@ def _numbered(table: Table, number: int) -> Column | None:
 def _is_empty_in(old: Table, column: Column) -> bool:
     """Tell whether a version lacks a secret column, whose values come from another version or are NULL."""
     return bool(column.secret) and _numbered(old, column.number) is None and column.default is None and not column.default_expr
-
-
-def _are_comparable(versions: Sequence[Column | None]) -> bool:
-    """Tell whether equal values of a column's versions are stored alike."""
-    first, *others = [each for each in versions if each is not None]
-    return all(
-        each.secret == first.secret
-        and (keeps_values(each.sql_type, first.sql_type) or keeps_values(first.sql_type, each.sql_type))
-        for each in others
-    )

@@ -15,7 +15,7 @@ from fauna.chain.encoding import DELETE, INSERT, UPDATE
 from fauna.clock import shown
 from fauna.ddl.rebuild import plans
 from fauna.ddl.rebuild.goal import Draft, OnConflict, Version, plain
-from fauna.errors import SqlError, error, unsupported
+from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.result import Result
 from fauna.session.as_of import local_time
@@ -194,16 +194,17 @@ def undo_definitions(session: State, statement: ast.FlashbackTransaction, commit
     time_us = past.time_of_definitions(commit.headers[0])
     before, after = _catalog_at(session, time_us - 1), _catalog_at(session, time_us)
     entries = store.changed_entries(before, after)
-    if not entries or before.slots != after.slots or all(is_reserved(entry[1]) for entry in entries):
-        raise unsupported(f"FLASHBACK TRANSACTION '{commit.name}', which changed accounts, shards or the server's own tables")
+    written = {name for name, kinds in commit.kinds.items() if kinds & {INSERT, UPDATE, DELETE}}
+    tables = [table for table in after.tables() if table.physical in written and not is_reserved(table.schema)]
+    if before.slots != after.slots or not tables and all(is_reserved(entry[1]) for entry in entries):
+        raise error("CANNOT_UNDO", commit.name, "it changed only shards, counters, accounts or the server's own tables")
     for name in {entry[1] for entry in entries if entry[0] != "table" and not is_reserved(entry[1])}:
         must_hold(session, [RequiredPrivilege("SELECT", name)])
         if before.database(name) is not None and past.was_database_dropped(name, time_us - 1):
             privileges.must_read_database(session, before, name, time_us - 1)
-    for table in (*difference.lost_tables(before, after), *difference.made_tables(before, after)):
-        if before.table_by_id(table.id) != after.table_by_id(table.id):
-            must_read_past(session, table)
-    written = {name for name, kinds in commit.kinds.items() if kinds & {INSERT, UPDATE, DELETE}}
+    changed = [*difference.lost_tables(before, after), *difference.made_tables(before, after)]
+    for table in [*tables, *[each for each in changed if before.table_by_id(each.id) != after.table_by_id(each.id)]]:
+        must_read_past(session, table)
     plan = partial(plans.undo_commit, before=before, after=after, time_us=time_us, written=written)
     done = SqlError(1020, "HY000", f"Transaction '{commit.name}' has already been undone: nothing of it is left")
     return rebuild(session, Request(plan, statement.mode, cast(OnConflict, statement.on_conflict), done))

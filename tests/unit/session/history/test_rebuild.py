@@ -149,6 +149,33 @@ def test_a_truncation_is_undone_around_later_rows(run):
     run.refused(undo, 1020, "already been undone")
 
 
+KEYED = "(id INT PRIMARY KEY, v INT)"
+RANGES = "PARTITION BY RANGE (id) (PARTITION a VALUES LESS THAN (2), PARTITION b VALUES LESS THAN (9))"
+UNUSUAL = [
+    ("(id INT, v INT)", "TRUNCATE u", "(1, 1)", [(1, 1), (1, 1), (2, 1)]),
+    (KEYED, "ALTER TABLE u MODIFY id VARCHAR(9)", "(3, 3)", [(1, 1), (2, 1), (3, 3)]),
+    (KEYED, "ALTER TABLE u DROP PRIMARY KEY", "(3, 3)", [(1, 1), (2, 1), (3, 3)]),
+    (KEYED, "ALTER IGNORE TABLE u ADD UNIQUE (v)", "(3, 3)", [(1, 1), (2, 1), (3, 3)]),
+    ("(id INT, v INT)", "ALTER TABLE u ADD k INT AUTO_INCREMENT PRIMARY KEY", "(3, 3)", [(1, 1), (2, 1), (3, 3)]),
+    (f"{KEYED} {RANGES}", "ALTER TABLE u TRUNCATE PARTITION a", "(3, 3)", [(1, 1), (2, 1), (3, 3)]),
+    (
+        "(id INT, v INT, w UUID DEFAULT (UUID()) UNIQUE)",
+        "ALTER TABLE u DROP w",
+        "(3, 3), (4, 4)",
+        [(1, 1), (2, 1), (3, 3), (4, 4)],
+    ),
+]
+
+
+def test_changes_of_keys_and_partitions_are_undone_once(run):
+    for definition, mistake, later, expected in UNUSUAL:
+        run(f"CREATE OR REPLACE TABLE u {definition}; INSERT INTO u (id, v) VALUES (1, 1), (2, 1)")
+        before, undo = run("SHOW CREATE TABLE u"), run.commit(mistake)
+        run(f"INSERT INTO u (id, v) VALUES {later}; {undo}")
+        run.refused(undo, 1020, "already been undone")
+        assert (run("SHOW CREATE TABLE u"), run("SELECT id, v FROM u ORDER BY id")) == (before, expected), mistake
+
+
 def test_an_undo_loses_no_later_work(run):
     added = run.commit("ALTER TABLE t ADD w INT")
     run("UPDATE t SET w = 1 WHERE id = 1")
