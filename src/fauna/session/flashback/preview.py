@@ -127,7 +127,7 @@ def _by_primary_key(differences: Iterable[Difference]) -> Iterator[Difference]:
     tables: dict[int, tuple[Table, tuple[str, ...]]] = {}
     with closing(connect_to_scratch()) as connection:
         scratch: Any = connection
-        scratch.execute("BEGIN; CREATE TABLE pairs (tbl, key, id, now DEFAULT x'', was DEFAULT x'', UNIQUE (tbl, key))")
+        scratch.execute("BEGIN; CREATE TEMP TABLE pairs (tbl, key, id, now DEFAULT x'', was DEFAULT x'', UNIQUE (tbl, key))")
         for each in differences:
             table = each.table
             key = {column.physical for column in key_columns(table)}

@@ -133,7 +133,7 @@ class ShardRows:
         """Lock all rows, and yield the current and the earlier form of each that differs from these versions."""
         with closing(connect_to_scratch()) as connection:
             scratch: Any = connection
-            scratch.execute("BEGIN; CREATE TABLE earlier (key BLOB PRIMARY KEY, row BLOB)")
+            scratch.execute("BEGIN; CREATE TEMP TABLE earlier (key BLOB PRIMARY KEY, row BLOB)")
             rows = ((encode_row(self.key(row)), encode_row(self.comparable(row))) for row in versions)
             scratch.executemany("INSERT INTO earlier VALUES (?, ?)", rows)
             for row in self.all():

@@ -38,18 +38,19 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _NAME: Final = re.compile(r"\bc\d+\b")
-_DECISIONS: Final = ("b_at INTEGER", "a_at INTEGER", "n_at INTEGER", "op TEXT", "conflict INTEGER", "cells TEXT")
+_DECISIONS: Final = ("b_at INTEGER", "a_at INTEGER", "n_at INTEGER", "op TEXT", "conflict INTEGER", "cells TEXT", "wanted TEXT")
+"""A mask has a 1 for each column that takes its earlier value: `cells` as decided, `wanted` if a conflict were overwritten."""
 _TURNS_AT_ONCE: Final = 1024
 _JOINED: Final = "decisions AS d LEFT JOIN b ON b.rowid = b_at LEFT JOIN n ON n.rowid = n_at"
 
 
 class Decision(NamedTuple):
-    """What happens to a row, with its three versions.  A version in which it is absent is None."""
+    """What happens to a row: what it becomes, what the commit left, and what it is.  None means that it is absent."""
 
     op: str
-    before: Row | None
-    after: Row | None
-    now: Row | None
+    restored: Row | None
+    left: Row | None
+    current: Row | None
 
 
 class Merge:
@@ -164,9 +165,10 @@ class Merge:
         def joined(one: str, other: str) -> str:
             return " AND ".join([f"{one}.{name} IS {other}.{name}" for name in self._key])
 
-        restores, conflicts = zip(*[self._cell(column) for column in self._columns], strict=True)
+        certain, conflicts = zip(*[self._cell(column) for column in self._columns], strict=True)
         conflict = chained("OR", [*conflicts, *self._lost_cells("a")])
-        cells = chained("||", ["''", *[f"({each})" for each in restores]])
+        wanted = [f"{one} OR {other}" for one, other in zip(certain, conflicts, strict=True)]
+        restores = wanted if self._overwrites else certain
         is_restored, is_as_left = self._is_same("b"), self._is_same("a")
         differs = chained("OR", [self._differs(column, each) for column, each in zip(self._columns, restores, strict=True)])
         present = f"FROM n LEFT JOIN a ON {joined('a', 'n')} LEFT JOIN b ON {joined('b', 'n')} WHERE"
@@ -176,14 +178,15 @@ class Merge:
             later = f"{not self._has_returned_rows():d}"
         everything, rows = f"'{'1' * len(self._columns)}'", "SELECT b.rowid, a.rowid, n.rowid"
         return [
-            f"{rows}, iif({differs}, 'UPDATE', ''), {conflict}, {cells} {present} a.rowid NOT NULL AND b.rowid NOT NULL",
-            f"{rows}, iif({is_as_left} OR {self._overwrites:d}, 'DELETE', ''), NOT {is_as_left}, '' "
+            f"{rows}, iif({differs}, 'UPDATE', ''), {conflict}, {_mask(restores)}, iif({conflict}, {_mask(wanted)}, NULL) "
+            f"{present} a.rowid NOT NULL AND b.rowid NOT NULL",
+            f"{rows}, iif({is_as_left} OR {self._overwrites:d}, 'DELETE', ''), NOT {is_as_left}, '', NULL "
             f"{present} a.rowid NOT NULL AND b.rowid IS NULL",
-            f"{rows}, iif({self._overwrites:d}, 'UPDATE', ''), 1, iif({self._overwrites:d}, {everything}, '') "
+            f"{rows}, iif({self._overwrites:d}, 'UPDATE', ''), 1, iif({self._overwrites:d}, {everything}, ''), {everything} "
             f"{present} a.rowid IS NULL AND b.rowid NOT NULL AND {is_reused}",
-            f"SELECT NULL, NULL, n.rowid, '', {chained('OR', ['0', *self._lost_cells('')])}, '' "
+            f"SELECT NULL, NULL, n.rowid, '', {chained('OR', ['0', *self._lost_cells('')])}, '', NULL "
             f"{present} a.rowid IS NULL AND (b.rowid IS NULL OR NOT ({is_reused}))",
-            f"SELECT b.rowid, NULL, NULL, 'INSERT', 0, {everything} FROM b "
+            f"SELECT b.rowid, NULL, NULL, 'INSERT', 0, {everything}, NULL FROM b "
             f"WHERE {self._may_have_removed_rows:d} AND NOT EXISTS (SELECT 1 FROM a WHERE {joined('a', 'b')}) AND {later}",
         ]
 
@@ -213,16 +216,16 @@ class Merge:
         before, after = self.sides["b"], self.sides["a"]
         if self._copy.undone is None:
             return [
-                "SELECT NULL, NULL, rowid, 'DELETE', 0, '' FROM n", "SELECT rowid, NULL, NULL, 'INSERT', 0, '' FROM b",
+                "SELECT NULL, NULL, rowid, 'DELETE', 0, '', NULL FROM n", "SELECT rowid, NULL, NULL, 'INSERT', 0, '', NULL FROM b",
             ]  # fmt: skip
         pairs = [(column, _numbered(after, column.number)) for column in before.columns]
         has_lost = any(later is None or not keeps_values(column.sql_type, later.sql_type) for column, later in pairs)
         if has_lost or self._query("SELECT 1 WHERE (SELECT count(*) FROM a) <> (SELECT count(*) FROM b)"):
             raise self._refusal("no key identifies its rows before and after")
-        return ["SELECT NULL, NULL, rowid, '', 0, '' FROM n"]
+        return ["SELECT NULL, NULL, rowid, '', 0, '', NULL FROM n"]
 
     def _cell(self, column: Column) -> tuple[str, str]:
-        """Return the conditions that a matched row's cell gets its earlier value, and that it is in conflict."""
+        """Return the conditions that a matched row's cell gets its earlier value in any case, and that it is in conflict."""
         (b, a, n), sides = [_numbered(each, column.number) for each in self.sides.values()], self.sides
         if b is None or n is None:
             return f"{b is not None:d}", "0"
@@ -236,7 +239,7 @@ class Merge:
             )
         conflict = f"({touched} AND {changed} AND NOT {is_back})"
         is_retyped = a is not None and not keeps_values(a.sql_type, b.sql_type)  # converting back may fail
-        return f"({touched} OR {is_retyped:d}) AND NOT ({changed}) OR {self._overwrites:d} AND {conflict}", conflict
+        return f"({touched} OR {is_retyped:d}) AND NOT ({changed})", conflict
 
     def _differs(self, column: Column, restores: str) -> str:
         if _numbered(self.sides["n"], column.number) is None:
@@ -311,13 +314,32 @@ class Merge:
     def decisions(self, limit: int, *, in_conflict: bool) -> Iterator[Decision]:
         """Yield the conflicts, or else the other changes, deletions first."""
         condition = "conflict" if in_conflict else "op <> '' AND NOT conflict"
-        query = f"SELECT op, b_at, a_at, n_at FROM decisions WHERE {condition} ORDER BY op <> 'DELETE', rowid LIMIT {limit}"
-        for op, *places in self._query(query):
-            rows = [
-                self._query(f"SELECT {self._stored(side)} FROM {side} WHERE rowid = {at or 0!s}")
-                for side, at in zip("ban", places, strict=True)
-            ]
-            yield Decision(str(op) or ("UPDATE" if places[0] else "DELETE"), *[next(iter(each), None) for each in rows])
+        query = (
+            f"SELECT rowid, op, b_at, a_at, n_at FROM decisions WHERE {condition} ORDER BY op <> 'DELETE', rowid LIMIT {limit}"
+        )
+        restored = ", ".join(["ifnull(n_at, b_at)", *self._values("ifnull(wanted, cells)")])
+        for number, op, b_at, a_at, n_at in self._query(query):
+            queries = (
+                f"SELECT {restored} FROM {_JOINED} WHERE d.rowid = {number!s} AND (b_at NOT NULL OR a_at IS NULL AND op = '')",
+                f"SELECT {self._stored('a')} FROM a WHERE rowid = {a_at or 0!s}",
+                f"SELECT {self._stored('n')} FROM n WHERE rowid = {n_at or 0!s}",
+            )
+            with using(StatementContext(strict=False, storing=True)):
+                rows = [next(iter(self._query(each)), None) for each in queries]
+            yield Decision(str(op) or ("DELETE" if a_at and not b_at else "UPDATE"), *rows)
+
+    def _values(self, mask: str) -> list[str]:
+        table = self._copy.table
+        return [
+            f"iif(substr({mask}, {at}, 1) = '1', {self._value('b', table, each)}, {self._value('n', table, each)})"
+            for at, each in enumerate(self._columns, 1)
+        ]
+
+    @property
+    def shapes(self) -> list[tuple[Table, list[str]]]:
+        """The definition and the physical names of each row in a `Decision`."""
+        restored = self._copy.table, [ROWID, *[column.physical for column in self._columns]]
+        return [restored, *[(self.sides[side], stored_names(self.sides[side])) for side in "an"]]
 
     def at_stake(self) -> Batches:
         """Yield the present rows that are deleted or in conflict, or, if no commit is undone, changed in any way."""
@@ -327,10 +349,7 @@ class Merge:
     def build(self, catalog: Catalog) -> None:
         """Compute the rows, and raise the error of a value that does not fit or of a duplicate.  `catalog` has the table."""
         table, scratch, context = self._copy.table, self._scratch, self._work.context
-        values = [
-            f"iif(substr(cells, {at}, 1) = '1', {self._value('b', table, each)}, {self._value('n', table, each)})"
-            for at, each in enumerate(self._columns, 1)
-        ]
+        values = self._values("cells")
         names = [column.physical for column in self._columns]
         if table.rowid_column is None:
             names, values = [ROWID, *names], [self._hidden_id(), *values]
@@ -362,6 +381,10 @@ class Merge:
 
     def _query(self, sql: str) -> list[Row]:
         return [row for batch in self._batches(sql) for row in batch]
+
+
+def _mask(conditions: Sequence[str]) -> str:
+    return chained("||", ["''", *[f"({each})" for each in conditions]])
 
 
 def _numbered(table: Table, number: int) -> Column | None:

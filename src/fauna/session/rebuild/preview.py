@@ -18,7 +18,6 @@ from fauna.changes.transaction_events import RowShape
 from fauna.ddl.rebuild.goal import Goal
 from fauna.session.flashback.preview import LISTED_CHARACTERS_MAX
 from fauna.session.rebuild.merge import Merge
-from fauna.session.rebuild.site import stored_names
 from fauna.sql.show.create import show_create_database, show_create_sequence, show_create_table, show_create_view
 from fauna.sql.show.policies import show_create_policy
 from fauna.sql.show.routines import show_create_routine
@@ -52,8 +51,9 @@ class Preview:
         self._hashed.update(ascii((table.schema, table.name, fingerprint)).encode())
 
     def list_rows(self, merge: Merge, masked: Callable[[Table], frozenset[str]], *, with_changes: bool) -> None:
-        """Keep some conflicts and changes.  `restored` is the row as it was, of which an undo may take only some cells."""
-        shapes = [RowShape(table, tuple(stored_names(table))).masking(masked(table)) for table in merge.sides.values()]
+        """Keep some conflicts and changes."""
+        hidden = [frozenset[str](), *[masked(merge.sides[side]) for side in "an"]]  # the session may read all that it restores
+        shapes = [RowShape(table, tuple(names)).masking(each) for (table, names), each in zip(merge.shapes, hidden, strict=True)]
         now = merge.sides["n"]
         for kind, kept in (("conflict", self._conflicts), ("change", self._changes))[: 1 + with_changes]:
             for op, *rows in merge.decisions(max(self._room - len(kept), 0), in_conflict=kind == "conflict"):

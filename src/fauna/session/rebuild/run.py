@@ -142,7 +142,7 @@ class _Rebuild:
 
     def _must_be_wanted(self, goal: Goal, preview: Preview) -> None:
         request, total = self._request, preview.total
-        is_idle = not (preview.definitions or total) and len(self._merges) == len(goal.copies)
+        is_idle = not (preview.definitions or +total) and len(self._merges) == len(goal.copies)
         if is_idle and request.if_unchanged is not None:
             raise request.if_unchanged
         if request.on_conflict == "SKIP" and any(merge.loses_later_values for merge in self._merges.values()):

@@ -197,6 +197,15 @@ def test_an_undo_loses_no_later_work(run):
     assert run("SHOW TABLES") == [("p",), ("t",)]
 
 
+def test_a_preview_shows_what_the_undo_writes(run):
+    undo = run.commit("ALTER TABLE t DROP v, MODIFY n INT")
+    run("UPDATE t SET p = NULL; UPDATE t SET n = 4 WHERE id = 1")
+    shown = {row[0]: json.loads(row[6]) for row in run(f"{undo} DRY RUN") if row[4]}
+    assert shown == {
+        "conflict": {"id": 1, "p": None, "v": "apple", "n": "9.50"}, "change": {"id": 2, "p": None, "v": "pear", "n": "3.00"},
+    }  # fmt: skip
+
+
 def test_a_fork_leaves_its_original_alone(run):
     run(
         "CREATE TABLE log (n INT); CREATE SEQUENCE s; CREATE TABLE q (n INT DEFAULT (NEXT VALUE FOR d.s)); INSERT INTO q VALUES ()"
@@ -221,6 +230,8 @@ def test_a_dropped_database_keeps_its_counters(run):
     run("FLASHBACK DATABASE d TO e; INSERT INTO e.t (v) VALUES ('new')")
     assert run("SELECT MAX(id), NEXT VALUE FOR e.s > 2 FROM e.t") == [(8, 1)]
     run.refused("FLASHBACK DATABASE never", 1049)
+    run(undo := run.commit("DROP DATABASE e"))
+    run.refused(undo, 1020, "already been undone")
 
 
 def test_secrets_stay_secret_and_shredded(run):
