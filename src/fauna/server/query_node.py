@@ -138,7 +138,7 @@ def serve(
 
 async def _serve(
     instance: Instance, settings: Settings, ports: Ports, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None,
-    members: Sequence[tuple[str, int]],
+    coordinators: Sequence[tuple[str, int]],
 ) -> None:  # fmt: skip
     scripts, mark = scripts_in(settings.init_sql), ClusterMark(coordinator, name)
     shards = ShardGroups(coordinator, name, tls, instance)
@@ -192,7 +192,7 @@ async def _serve(
     await server.start(ports.mysql, ports.local)
     instance.read_certificate = server.keys.tls.renew
     https, monitor = ports.https, QueryNodeMonitor(instance, shards)
-    membership = Membership(coordinator, members, name, tls, partial(open_session, as_text=True))
+    membership = Membership(coordinator, coordinators, name, tls, partial(open_session, as_text=True))
     web = await start_web(instance, backend, server, https, open_session, monitor, membership) if https is not None else None
     stopping = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
