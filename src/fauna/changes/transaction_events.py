@@ -365,7 +365,7 @@ def _is_alike(one: Table, other: Table) -> bool:
 
     def plain(table: Table) -> Table:
         indexes = tuple([replace(index, physical="") for index in table.indexes])
-        return replace(table, id=0, indexes=indexes, dropped_columns=())
+        return replace(table, id=0, origin=0, created="", indexes=indexes, dropped_columns=())
 
     return plain(one) == plain(other)
 

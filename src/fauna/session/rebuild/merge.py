@@ -215,9 +215,8 @@ class Merge:
         """Decide for versions whose rows cannot be matched.  That suffices if the commit has only added to the table."""
         before, after = self.sides["b"], self.sides["a"]
         if self._copy.undone is None:
-            return [
-                "SELECT NULL, NULL, rowid, 'DELETE', 0, '', NULL FROM n", "SELECT rowid, NULL, NULL, 'INSERT', 0, '', NULL FROM b",
-            ]  # fmt: skip
+            rows = (("NULL, NULL, rowid, 'DELETE'", "n"), ("rowid, NULL, NULL, 'INSERT'", "b"))
+            return [f"SELECT {decision}, 0, '', NULL FROM {side}" for decision, side in rows]
         pairs = [(column, _numbered(after, column.number)) for column in before.columns]
         has_lost = any(later is None or not keeps_values(column.sql_type, later.sql_type) for column, later in pairs)
         if has_lost or self._query("SELECT 1 WHERE (SELECT count(*) FROM a) <> (SELECT count(*) FROM b)"):
