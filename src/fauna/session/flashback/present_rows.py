@@ -81,7 +81,9 @@ class PresentRows:
     # -- writing
 
     def assign_row_ids(self) -> None:
-        """Give the rows that come back hidden ids.  One without a key keeps its own, unless another row has taken it."""
+        """Give the rows that come back hidden ids.
+
+        One without a key keeps its own, unless another row has taken it.  So does one whose key the undo changes back."""
         undo = self._undo
         returning = f"SELECT n FROM {undo.plan} WHERE applies AND t IS NULL"
         if not self._has_ids or not undo.value(f"SELECT 1 FROM {undo.target} WHERE n IN ({returning}) LIMIT 1"):
@@ -90,6 +92,10 @@ class PresentRows:
             self.find((), f"SELECT {ROW_ID} FROM {undo.target} WHERE n IN ({returning})")
             taken = f"SELECT 1 FROM {undo.found} AS t WHERE t.{ROW_ID} = x.{ROW_ID}"
             returning = f"SELECT n FROM {undo.target} AS x WHERE n IN ({returning}) AND EXISTS ({taken})"
+        else:
+            deleted = f"SELECT t FROM {undo.plan} WHERE applies AND n NOT IN (SELECT n FROM {undo.target})"
+            freed = f"SELECT {ROW_ID} FROM {undo.found} WHERE id IN ({deleted})"
+            returning = f"SELECT n FROM {undo.target} WHERE n IN ({returning}) AND NOT ifnull({ROW_ID} IN ({freed}), 0)"
         numbered = f"SELECT n, row_number() OVER (ORDER BY n) AS number FROM ({returning})"
         sql = f"UPDATE {undo.target} AS y SET {ROW_ID} = ? + r.number FROM ({numbered}) AS r WHERE r.n = y.n"
         undo.space.run(sql, (self._last_row_id(),))
