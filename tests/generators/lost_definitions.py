@@ -24,6 +24,7 @@ MISTAKES = {
     "ALTER TABLE {t} DROP COLUMN note, MODIFY price DECIMAL(10,0) DEFAULT 2": "rounds",
     "SET STATEMENT sql_mode = '' FOR ALTER TABLE {t} MODIFY note VARCHAR(3) DEFAULT 'no'": "",
     "ALTER TABLE {t} DROP KEY by_a": "",
+    "CREATE INDEX needless ON {t} (price)": "",
     "ALTER TABLE {t} ADD COLUMN wrong INT DEFAULT 4 AFTER k, ADD KEY by_wrong (wrong)": "",
     "ALTER TABLE {t} RENAME COLUMN price TO cost": "",
     "RENAME TABLE {t} TO elsewhere": "renames",

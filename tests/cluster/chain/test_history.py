@@ -325,9 +325,9 @@ def test_a_dropped_database_comes_back_and_is_forked(client):
     assert lost_definitions.state(partial(run, client), "shop") == before
     assert errno(client, "INSERT INTO p VALUES ()") == 4084  # the history lacks the sequence's value
     assert run(client, "ALTER SEQUENCE s RESTART WITH 9", "INSERT INTO p VALUES () RETURNING id, n") == [(4, 9)]
-    copied(client)
     run(client, "SET @then = NOW(6)", "ALTER TABLE p DROP n", "FLASHBACK TABLE p TO TIMESTAMP @then")
-    copied(client)
+    run(client, "DROP TABLE c", "FLASHBACK TABLE c", "CREATE INDEX by_n ON p (n)", "FLASHBACK TRANSACTION @@last_commit")
+    assert "by_n" not in run(client, "SHOW CREATE TABLE p")[0][1] and run(client, "SELECT * FROM v") == [(2,)]
     assert errno(client, "DELETE FROM p") == 1451 and errno(client, "INSERT INTO c VALUES (7)") == 1452
     assert not problems(client)
 

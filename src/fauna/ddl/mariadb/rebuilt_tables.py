@@ -62,7 +62,8 @@ def script_of(before: Catalog, after: Catalog, sequences: Mapping[int, tuple[int
                 Step(create_table(copy, ast.TableOptions()), f"DROP TABLE IF EXISTS {name_of(copy)}", database=new.schema)
             )
             arriving.append(((copy.schema, copy.name), (new.schema, new.name)))
-    finish += [*_foreign_keys(before, after), *_changed_databases(before, after), *programs.routine_copies(before, after)]
+    finish += [*_foreign_keys(before, after), *_dropped_indexes(before, after)]
+    finish += [*_changed_databases(before, after), *programs.routine_copies(before, after)]
     pairs = ", ".join([f"{quote_name(*old)} TO {quote_name(*new)}" for old, new in (*leaving, *arriving, (RENAMING, RENAMED))])
     return Script(Step(f"RENAME TABLE {pairs}"), tuple(prepare), tuple(finish), (RENAMING, RENAMED))
 
@@ -94,6 +95,13 @@ def _altered_sequence(sequence: Sequence, value: tuple[int, int] | None) -> Step
         return Step(f"DO SETVAL({name_of(sequence)}, {sequence.minimum if sequence.increment < 0 else sequence.maximum})")
     restart = f" RESTART WITH {value[0]}" if value is not None else ""
     return Step(f"ALTER SEQUENCE {name_of(sequence)} {sequence_options(sequence)}{restart}")
+
+
+def _dropped_indexes(before: Catalog, after: Catalog) -> Iterator[Step]:
+    for table in difference.made_tables(before, after):
+        old = before.table_by_id(table.id) or table
+        if drops := [f"DROP KEY IF EXISTS {quote_name(each.name)}" for each in old.indexes if each not in table.indexes]:
+            yield Step(f"ALTER TABLE {name_of(table)} {', '.join(drops)}", database=table.schema)
 
 
 def _foreign_keys(before: Catalog, after: Catalog) -> Iterator[Step]:

@@ -98,8 +98,10 @@ class History(Protocol):
         """Return the version that a DDL statement left, or None if it cannot be told apart from later commits."""
         ...
 
-    def has_same_rows(self, version: Version, present: Table) -> bool:
-        """Tell whether a present table with the same stored columns has exactly the rows of a version."""
+    def has_same_rows(self, version: Version, present: Table, *, if_quick: bool = False) -> bool:
+        """Tell whether a present table with the same stored columns has exactly the rows of a version.
+
+        if_quick  return False rather than compare all rows"""
         ...
 
 
@@ -130,10 +132,12 @@ def plain(table: Table) -> Table:
 
 
 def with_storage_of(table: Table, present: Table) -> Table:
-    """Return `present` with those parts of `table` that do not affect how rows are stored."""
+    """Return `present` with those parts of `table` that do not affect how rows are stored.  It may lose indexes."""
+    names = {index.name for index in table.indexes}
+    indexes = [each for each in present.indexes if each.name in names or each is present.clustered_key]
     return replace(
         present, schema=table.schema, name=table.name, foreign_keys=table.foreign_keys, triggers=table.triggers,
-        row_security=table.row_security, retention=table.retention,
+        row_security=table.row_security, retention=table.retention, indexes=tuple(indexes),
     )  # fmt: skip
 
 

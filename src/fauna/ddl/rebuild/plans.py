@@ -9,6 +9,7 @@ from typing import Any, Final
 from fauna.catalog import difference
 from fauna.catalog.lineage import lineage, present_table
 from fauna.catalog.schema import Catalog, Database, Relation, Sequence, Table, View, is_reserved
+from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.catalog.values import keeps_values
 from fauna.ddl.alter_table import under_name
 from fauna.ddl.databases import check_name
@@ -200,9 +201,12 @@ def _undo_table(
         return
     a, n = draft.links.linked(became, catalogs[1]), draft.links.linked(now, draft.before)
     left = history.after(became, time_us)
-    is_untouched = left is not None and plain(a) == plain(n) and history.has_same_rows(left, now)
+
+    def is_untouched(*, if_quick: bool) -> bool:
+        return left is not None and plain(a) == plain(n) and history.has_same_rows(left, now, if_quick=if_quick)
+
     if was is None:
-        if is_untouched or draft.is_overruled(*_name_of(now), "the table, whose rows or definition have changed"):
+        if is_untouched(if_quick=False) or draft.is_overruled(*_name_of(now), "the table, whose rows or definition have changed"):
             draft.remove(now)
         return
     table = without_change(draft, draft.links.linked(was, catalogs[0]), a, n)
@@ -210,7 +214,7 @@ def _undo_table(
     keeps_rows = keeps_rows and _keeps_values(was, became)
     if keeps_rows and is_stored_alike(table, n):
         draft.add_table(Wanted(table, None, now, is_past=False))
-    elif is_untouched and not keeps_rows:
+    elif not keeps_rows and is_untouched(if_quick=_is_easy_to_merge(was, became)):
         draft.add_table(Wanted(table, history.before(was, time_us), now, is_past=False))
     else:
         undone = _undone(was, became, left, time_us, keeps_rows=keeps_rows)
@@ -238,6 +242,12 @@ def _bring_back(draft: Draft, catalogs: tuple[Catalog, Catalog], source: Version
             return
         draft.remove(taken)
     draft.add_table(Wanted(draft.links.linked(source.table, catalogs[0]), source))
+
+
+def _is_easy_to_merge(was: Table, became: Table) -> bool:
+    """Tell whether a merge is certain to match the rows and to handle their values."""
+    has_secrets = any(column.secret for column in (*was.columns, *became.columns))
+    return was.primary_key is not None and key_columns(was) == key_columns(became) and not has_secrets
 
 
 def _keeps_values(was: Table, became: Table) -> bool:

@@ -59,6 +59,8 @@ def plan_of(
             work.script += [tables.create_table(relation, context), *_indexes(relation, in_shadow=True)]
             work.script += [_from_shadow(relation, shadows[relation.id]), *_indexes(relation, in_shadow=False)]
             work.script += tables.raise_auto_increment(relation, min(counters.get(relation.id, 1), INT64_MAX))
+        elif isinstance(relation, Table) and (old := before.table_by_id(relation.id)) is not None:
+            work.script += [line for each in old.indexes if each not in relation.indexes for line in tables.drop_index(each)]
     kept = {relation.id for relation in made if isinstance(relation, (Table, Sequence))}
     for relation in difference.lost(before, after):
         if isinstance(relation, Table) and relation.id not in kept:

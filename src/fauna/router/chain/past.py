@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
 from typing import Any, Final, cast
 
 from fauna.bounded_cache import BoundedCache
@@ -14,7 +15,7 @@ from fauna.catalog.sqlite.row_versions import CURRENT, Layout
 from fauna.chain.encoding import Header, decode_change, decode_header
 from fauna.clock import HybridClock, shown
 from fauna.cluster.chain.schema import DDL_GAP, INCOMPLETE_BLOCKS, MOVING_GAP
-from fauna.errors import error, unsupported
+from fauna.errors import SqlError, error, unsupported
 from fauna.router.chain.ledgers import WAIT_S, Stop, never
 from fauna.router.chain.remote_shard import RemoteLayout, RemoteShard
 from fauna.shard.interrupt import Watch
@@ -126,6 +127,18 @@ class ClusterPast(Past):
                 time.sleep(_POLL_S)
                 self.catch_up(self.now_us(), stop_reason)
         return None if any(_has_client_changes(shard, name, ddl_us, time_us) for shard in shards) else time_us
+
+    def await_copies(self, table_ids: Collection[int], wait_s: float, stop_reason: Stop) -> bool:
+        """Wait until the ledgers have the rows of these tables, and return whether they do."""
+        deadline_s = time.monotonic() + wait_s
+        with suppress(SqlError):
+            while time.monotonic() < deadline_s and stop_reason() is None:
+                self.catch_up(now_us := self.now_us(), stop_reason)
+                gaps = [gap for shard in self.shards() for gap in shard.ledgers.call("gaps", now_us, CURRENT)]
+                if not any(table in table_ids and end > now_us for table, _, end, _ in gaps):
+                    return True
+                time.sleep(_POLL_S)
+        return False
 
     def index(self, table_id: int, watch: Watch | None) -> None:
         """Do nothing: a ledger indexes a table before it answers."""

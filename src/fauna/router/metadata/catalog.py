@@ -122,13 +122,12 @@ class GroupCatalog:
                 seen = self.cache.loaded
                 try:
                     with self.publisher.defining(session), self._intents.underway(runner, seen, wait_s, stop) as underway:
-                        yield ClusterSite(session, self._shards, seen, underway)
+                        yield (site := ClusterSite(session, self._shards, seen, underway))
                 finally:
                     self.cache.refresh()
         except BackendClosed, Conflict:
             raise error("OUTCOME_UNKNOWN") from None
-        if self.cache.loaded.catalog.next_id != seen.catalog.next_id:
-            self.publisher.await_copies()
+        site.await_history()
 
     def statistics(self) -> TableFacts | ShardedFacts:
         return TableFacts(self._for_statistics.ask_idempotent) if self._shards.count == 1 else ShardedFacts(self._shards)

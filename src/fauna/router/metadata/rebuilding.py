@@ -6,10 +6,12 @@ The statement holds the DDL lock throughout.  Its intent closes the tables that 
 from __future__ import annotations
 
 import contextlib
+import time
 from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Final
 
+from fauna.catalog import difference
 from fauna.catalog.literals import quote_name
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Sequence, Table
@@ -37,6 +39,8 @@ from fauna.session.rebuild.site import Batches, Counters, stored_names
 from fauna.session.state import State
 from fauna.sqltypes import Row
 
+_HISTORY_WAIT_S: Final = 30.0  # for each table
+_HISTORY_TIMES: Final = 10  # and so many times the statement's own time
 _UTC: Final = "'+00:00'"
 
 
@@ -48,6 +52,7 @@ class ClusterSite:
         self._rows = Rows(shards, session.watch.stop_reason, _UTC)
         self.catalog: Catalog = seen.draft
         self._after = self.catalog
+        self._began_s = time.monotonic()
 
     def hold(self, tables: Iterable[Table]) -> None:
         self._underway.close([(table.schema, table.name) for table in tables])
@@ -133,6 +138,15 @@ class ClusterSite:
         self._underway.decide(self._intent(goal, counters))
         hooks.committed_on_cluster(self._session)
         return self._session.done()
+
+    def await_history(self) -> None:
+        """Wait until the history has the new tables, so that the client's next statement can be undone too."""
+        session, tables = self._session, {table.id for table in difference.made_tables(self.catalog, self._after)}
+        wait_s = _HISTORY_WAIT_S * len(tables) + _HISTORY_TIMES * (time.monotonic() - self._began_s)
+        session.watch.progress = "Copying rows into the history", 99.0
+        if tables and not self._past.await_copies(tables, wait_s, session.watch.stop_reason):
+            text = "the new tables are not in the history yet; until they are, changes to them cannot be undone"
+            session.diagnostics.context.warn("UNKNOWN_ERROR", text)
 
 
 def _places(table: Table) -> list[int]:

@@ -24,7 +24,7 @@ from fauna.catalog.values import keeps_values
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.rebuild.goal import Copy, OnConflict, plain
 from fauna.ddl.sqlite import rebuild, tables
-from fauna.errors import unsupported
+from fauna.errors import SqlError, unsupported
 from fauna.plan.context import StatementContext, using
 from fauna.session.ddl.ddl_context import ddl_context
 from fauna.session.ddl.on_shards import as_ddl_errors
@@ -68,12 +68,12 @@ class Merge:
 
     # ── deciding ──
 
-    def decide(self) -> None:
+    def decide(self, present: Batches) -> None:
         """Load the versions and fill `decisions`.  Conversions only compare here, so they neither fail nor warn."""
         if self._copy.undone is not None:
             self._must_keep_secrets()
         with using(StatementContext(strict=False, storing=True)):
-            self._load()
+            self._load(present)
             self._scratch.make("decisions", _DECISIONS)
             self._scratch.optimize([], self._session.watch)  # it also keeps the next user from reusing these tables
             self._key = next((key for key in self._keys() if self._is_unique(key)), [])
@@ -82,14 +82,14 @@ class Merge:
             for query in self._by_key() if self._key else self._without_key():
                 self._scratch.fill("decisions", query, (), self._session.watch)
 
-    def _load(self) -> None:
+    def _load(self, present: Batches) -> None:
         site, copy, scratch = self._site, self._copy, self._scratch
         for side, table in self.sides.items():
             classes = {column.physical: column_class(column) for column in table.columns}
             scratch.make(
                 side, [f"{name} {classes.get(name, 'INTEGER').replace('INTEGER', 'ANY')}" for name in stored_names(table)]
             )
-        self._add("n", site.present_rows(self.sides["n"]))
+        self._add("n", present)
         if copy.undone is None or copy.undone.rows != "KEPT":
             self._add("b", site.past_rows(copy.source))
         if copy.undone is None:
@@ -340,6 +340,15 @@ class Merge:
         restored = self._copy.table, [ROWID, *[column.physical for column in self._columns]]
         return [restored, *[(self.sides[side], stored_names(self.sides[side])) for side in "an"]]
 
+    def keeps_references(self, columns: Sequence[Column], harmful: str) -> bool:
+        """Tell whether these columns keep their types and values, and no row meets the `harmful` operation."""
+        if any((now := _numbered(self.sides["n"], each.number)) is None or now.sql_type != each.sql_type for each in columns):
+            return False
+        if any(column.generated for column in columns):
+            return False
+        restored = " OR ".join([f"substr(cells, {self._columns.index(each) + 1}, 1) = '1'" for each in columns])
+        return not self._query(f"SELECT 1 FROM decisions WHERE op = '{harmful}' OR op = 'UPDATE' AND ({restored}) LIMIT 1")
+
     def at_stake(self) -> Batches:
         """Yield the present rows that are deleted or in conflict, or, if no commit is undone, changed in any way."""
         condition = "conflict OR op = 'DELETE'" if self._copy.undone is not None else "n_at NOT NULL"
@@ -358,7 +367,9 @@ class Merge:
             scratch.fill(table.physical, query, (), self._session.watch)
         for index in [each for each in table.indexes if each.unique and each.physical]:
             for row in self._query(find_duplicate(table, index)):
-                raise Violation("unique", table, index=index).to_error(row, altering=True)
+                problem = Violation("unique", table, index=index).to_error(row, altering=True)
+                advice = "rows written since do not fit the restored key; change or delete them, and repeat the undo"
+                raise SqlError(problem.errno, problem.sqlstate, f"{problem.message}: {advice}")
 
     def _hidden_id(self) -> str:
         """Return the SQL for a row's hidden id: its own, unless a later row has taken that."""

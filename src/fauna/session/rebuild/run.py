@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna.catalog import difference
-from fauna.catalog.lineage import lineage
+from fauna.catalog.lineage import lineage, present_table
 from fauna.catalog.schema import ForeignKey, Table
 from fauna.catalog.schema import Sequence as SqlSequence
 from fauna.catalog.sqlite import store
@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _NAMED_MAX: Final = 10
+_NO_PARENT: Final = 1452
 
 
 class Request(NamedTuple):
@@ -60,9 +61,11 @@ def rebuild(session: State, request: Request) -> Result:
     opened: AbstractContextManager[Site] = cluster.rebuilding(session) if cluster is not None else closing(ShadowSite(session))
     try:
         with opened as site, ExitStack() as scratches:
-            return _Rebuild(session, site, request, scratches).run()
+            result = _Rebuild(session, site, request, scratches).run()
     finally:
         session.watch.progress = None
+    result.warnings = session.diagnostics.context.warnings_count
+    return result
 
 
 class _Rebuild:
@@ -70,6 +73,7 @@ class _Rebuild:
         self._session, self._site, self._request, self._scratches = session, site, request, scratches
         self._merges: dict[int, Merge] = {}
         self._copied = 0
+        self._history = SiteHistory(session, site, is_held=not request.mode.dry_run)
 
     def run(self) -> Result:
         session, site, mode = self._session, self._site, self._request.mode
@@ -101,9 +105,9 @@ class _Rebuild:
         return self._carried_out(goal)
 
     def _drafted(self, *, reads_rows: bool) -> Draft:
-        history = SiteHistory(self._session, self._site, reads_rows=reads_rows)
+        self._history.reads_rows = reads_rows
         on_conflict = self._request.on_conflict if reads_rows else "OVERWRITE"
-        draft = Draft(self._site.catalog, ddl_context(self._session), history, on_conflict)
+        draft = Draft(self._site.catalog, ddl_context(self._session), self._history, on_conflict)
         self._request.plan(draft)
         return draft
 
@@ -122,9 +126,9 @@ class _Rebuild:
         preview, is_previewed = Preview(goal, listed), mode.dry_run or mode.digest is not None
         session.watch.progress = "Comparing rows", 0.0
         for copy in goal.copies:
-            if copy.undone is not None or copy.present is not None and is_previewed:
+            if copy.present is not None and (copy.undone is not None or is_previewed):
                 merge = Merge(session, site, self._scratch(), copy, self._request.on_conflict)
-                merge.decide()
+                merge.decide(self._history.present_rows(copy.present))
                 preview.count(copy.table, merge.counts())
                 preview.list_rows(merge, partial(privileges.masked, session), with_changes=mode.dry_run)
                 if is_previewed:
@@ -135,7 +139,7 @@ class _Rebuild:
                 preview.count(copy.table, Counter(INSERT=sum(map(len, site.past_rows(copy.source)))))
         replaced = {copy.present.id for copy in goal.copies if copy.present is not None}
         for table in [each for each in goal.discarded if is_previewed and each.id not in replaced]:
-            found = fingerprint(table, site.present_rows(table))
+            found = fingerprint(table, self._history.present_rows(table))
             preview.count(table, Counter(DELETE=found[0]))
             preview.lose(table, found)
         return preview
@@ -145,7 +149,8 @@ class _Rebuild:
         is_idle = not (preview.definitions or +total) and len(self._merges) == len(goal.copies)
         if is_idle and request.if_unchanged is not None:
             raise request.if_unchanged
-        if request.on_conflict == "SKIP" and any(merge.loses_later_values for merge in self._merges.values()):
+        is_settled = request.on_conflict == "OVERWRITE" or request.mode.dry_run and not request.on_conflict
+        if not is_settled and any(merge.loses_later_values for merge in self._merges.values()):
             raise SqlError(
                 1020, "HY000", "Record has changed since the transaction: a column that it added has been written since, and "
                 "cannot be skipped; ON CONFLICT OVERWRITE drops the column with those values",
@@ -180,19 +185,43 @@ class _Rebuild:
             watch.progress = f"Copying rows: {self._copied:,} so far", round(percent, 3)
             yield batch
 
+    def _unchecked(self, goal: Goal) -> Iterator[tuple[Table, ForeignKey, Table]]:
+        """Yield the foreign keys to check, with their tables.  One that holds now still does if the merges do not touch it."""
+        for child, key in goal.unchecked:
+            parent = goal.after.referenced_by(key)
+            assert isinstance(parent, Table)
+            now = present_table(goal.before, child)
+            parents = [goal.before.referenced_by(each) for each in now.foreign_keys if each.name == key.name] if now else []
+            holds = any(isinstance(each, Table) and lineage(each) == lineage(parent) for each in parents)
+            if not (
+                holds and self._keeps(goal, child, key.columns, "INSERT") and self._keeps(goal, parent, key.ref_columns, "DELETE")
+            ):
+                yield child, key, parent
+
+    def _keeps(self, goal: Goal, table: Table, names: tuple[str, ...], harmful: str) -> bool:
+        if (merge := self._merges.get(table.id)) is None:
+            return goal.before.table_by_id(table.id) is not None
+        return merge.keeps_references([table.by_name[name.lower()] for name in names], harmful)
+
     def _check_foreign_keys(self, goal: Goal) -> None:
         copies = {copy.table.id: copy for copy in goal.copies}
-        for child, key, parent in _unchecked(goal):
+        for child, key, parent in self._unchecked(goal):
             self._session.watch.progress = "Checking foreign keys", 99.0
             with cross_shard_keys.scratch_of(self._session) as scratch:
                 for name, table, named in (("child", child, key.columns), ("parent", parent, key.ref_columns)):
                     columns = [table.by_name[each.lower()] for each in named]
                     scratch.make(name, [f"{each.physical} {column_class(each)}{column_collation(each)}" for each in columns])
                     present = goal.before.table_by_id(table.id)
-                    rows = self._rows(copies[table.id]) if present is None else self._site.present_rows(present)
+                    rows = self._rows(copies[table.id]) if present is None else self._history.present_rows(present)
                     for batch in projected(rows, stored_names(table), [each.physical for each in columns]):
                         scratch.add(name, batch)
-                cross_shard_keys.must_have_parents(self._session, scratch, child, key, parent)
+                try:
+                    cross_shard_keys.must_have_parents(self._session, scratch, child, key, parent)
+                except SqlError as problem:
+                    advice = "; restore the missing parent rows first, or SET foreign_key_checks = 0" * (
+                        problem.errno == _NO_PARENT
+                    )
+                    raise SqlError(problem.errno, problem.sqlstate, problem.message + advice) from None
 
     # ── installing ──
 
@@ -204,7 +233,7 @@ class _Rebuild:
         for done, copy in enumerate(goal.copies):
             site.fill(copy.table, self._watched(self._rows(copy), 100 * done / len(goal.copies)))
             history_of(session).check_kept(copy.source.table.id, copy.source.time_us)  # again, now that the rows are read
-        related = [goal.before.table_by_id(table.id) for child, _, parent in _unchecked(goal) for table in (child, parent)]
+        related = [goal.before.table_by_id(table.id) for child, _, parent in self._unchecked(goal) for table in (child, parent)]
         site.hold([*filter(None, related), *difference.lost_tables(goal.before, goal.after)])
         self._check_foreign_keys(goal)
         counters = {copy.table.id: self._counter(copy) for copy in goal.copies if copy.table.auto_column is not None}
@@ -232,10 +261,3 @@ class _Rebuild:
             "set its next value with ALTER SEQUENCE … RESTART WITH",
         )  # fmt: skip
         return (new.minimum - 1 if new.increment < 0 else new.maximum + 1), 0
-
-
-def _unchecked(goal: Goal) -> Iterator[tuple[Table, ForeignKey, Table]]:
-    for child, key in goal.unchecked:
-        parent = goal.after.referenced_by(key)
-        assert isinstance(parent, Table)
-        yield child, key, parent

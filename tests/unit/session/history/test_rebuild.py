@@ -13,6 +13,7 @@ from fauna.access.acl import Name
 from fauna.errors import FaunaError, SqlError
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
+from fauna.session.rebuild.merge import Merge
 from fauna.session.rebuild.shadows import ShadowSite
 from fauna.session.session import Session
 from fauna.settings import Settings
@@ -311,6 +312,21 @@ def test_only_the_writers_of_a_rebuilt_table_wait(run, monkeypatch):
         run(undo)
         writes[0].result()
     assert run("SELECT v, CAST(n AS CHAR) FROM t WHERE id = 1") == [("meanwhile", "9.50")]
+
+
+def test_a_dry_run_reads_all_tables_at_one_moment(run, monkeypatch):
+    undo, build = run.commit("ALTER TABLE t DROP FOREIGN KEY t_ibfk_1, DROP n"), Merge.build
+    other = Client(connect(run.session.instance, "d"))
+    run("UPDATE t SET v = 'later' WHERE id = 1")
+    monkeypatch.setattr(Merge, "build", lambda *given: (other("DELETE FROM t; DELETE FROM p"), build(*given)))
+    assert run(f"{undo} DRY RUN")[0][8] == 2
+
+
+def test_a_new_index_goes_without_a_copy(run):
+    before, undo = state(run, "d"), run.commit("CREATE INDEX by_n ON t (n)")
+    number = run.session.storage.catalog.relation("d", "t").id
+    run(undo)
+    assert state(run, "d") == before and run.session.storage.catalog.relation("d", "t").id == number
 
 
 def test_a_stream_has_the_restored_rows(run):
