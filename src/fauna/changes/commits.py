@@ -64,7 +64,10 @@ def _latest(chains: Sequence[Blocks], floors: Sequence[int], heights: Sequence[i
     for chain, floor, height in zip(chains, floors, heights, strict=True):
         for header in map(decode_header, chain.headers(max(floor, height - _BATCH) + 1, height)):
             by_time.setdefault(header.time_us, []).append(header)
-    return [group for time_us in sorted(by_time)[-_BATCH:] for group in by_transaction(by_time[time_us], has_one_clock)]
+    times = sorted(by_time)[-_BATCH:]
+    # The caller may need only the newest, so a batch does not reach back to a large commit.
+    large = [at for at, time_us in enumerate(times[:-1], 1) if any(header.changes >= LARGE for header in by_time[time_us])]
+    return [group for time_us in times[max(large, default=0) :] for group in by_transaction(by_time[time_us], has_one_clock)]
 
 
 def _summaries(source: ChangeSource, chains: Sequence[Blocks], heights: list[int], batch: list[list[Header]]) -> list[Summary]:
@@ -77,11 +80,8 @@ def _summaries(source: ChangeSource, chains: Sequence[Blocks], heights: list[int
             heights[header.shard] = header.height
             if header.schema != header.height or header.shard != SINGLE_SHARD:
                 continue
-            if header.changes < LARGE:
-                changes = table_definitions.defining(chains[header.shard].changes_at(header.height))
-                after, resets = table_definitions.after(after, header.shard, changes, source.columns), resets_of(changes)
-            else:
-                after = source.definitions(chains, heights)
+            changes = table_definitions.defining_in(chains[header.shard], header)
+            after, resets = table_definitions.after(after, header.shard, changes, source.columns), resets_of(changes)
         found.append(_summary(chains, headers, before, after, resets))
     return found
 

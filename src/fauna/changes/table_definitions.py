@@ -13,14 +13,20 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Final, Protocol
 
+from fauna.bounded_cache import BoundedCache
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Table
 from fauna.catalog.sqlite import store
-from fauna.chain.encoding import DELETE, INSERT, RESET, SCHEMA, UPDATE, Change, decode_change
+from fauna.chain.encoding import DELETE, INSERT, RESET, SCHEMA, UPDATE, Change, Header, decode_change, text
 from fauna.shard.reading_blocks import Blocks
 
 TableName = tuple[str, str]
 _ENTRIES: Final = "catalog_entries"
+_DEFINING: Final = (bytes([RESET]), bytes([SCHEMA]), *[bytes([kind]) + text(_ENTRIES) for kind in (INSERT, UPDATE, DELETE)])
+"""How the encoded changes begin that affect definitions."""
+_MANY_ROWS: Final = 1000
+_OF_LARGE_BLOCKS: Final[BoundedCache[bytes, list[Change]]] = BoundedCache(256)
+"""By the block's Merkle root."""
 _TABLE: Final = re.compile(r"\s*(CREATE|ALTER|DROP) TABLE (?:IF (?:NOT )?EXISTS )?\"?(t\d+)\b", re.ASCII)
 _ADDED: Final = re.compile(r"\s*ALTER TABLE \"?\w+\"? ADD COLUMN \"?(\w+)", re.ASCII)
 _TEXTS: Final = re.compile(r"'(?:[^']|'')*'")
@@ -59,11 +65,17 @@ class StoredColumns(Protocol):
 
 def defining(changes: Iterable[bytes]) -> list[Change]:
     """Return the changes of a block that affect definitions, in order."""
-    return [
-        change
-        for change in map(decode_change, changes)
-        if change.kind in (RESET, SCHEMA) or (change.table == _ENTRIES and change.kind in (INSERT, UPDATE, DELETE))
-    ]
+    return [decode_change(change) for change in changes if change.startswith(_DEFINING)]
+
+
+def defining_in(chain: Blocks, header: Header) -> list[Change]:
+    """Return the `defining` changes of a DDL block.  One that has rebuilt a table is read only once."""
+    found = _OF_LARGE_BLOCKS.get(header.root)
+    if found is None:
+        found = defining(chain.changes_at(header.height))
+        if header.changes - len(found) >= _MANY_ROWS:
+            _OF_LARGE_BLOCKS.put(header.root, found)
+    return found
 
 
 def after(before: TableDefinitions, shard: int, changes: Sequence[Change], columns: StoredColumns) -> TableDefinitions:
@@ -127,5 +139,5 @@ def at(chains: Sequence[Blocks], heights: Sequence[int], columns: StoredColumns)
     stored: dict[tuple[int, str], tuple[str, ...]] = {}
     for _, shard, height in sorted(places):
         chain = chains[shard]
-        _apply(entries, stored, shard, defining(chain.changes_at(height)), columns)
+        _apply(entries, stored, shard, defining_in(chain, chain.must_get_header(height)), columns)
     return TableDefinitions(entries, stored)
