@@ -6,6 +6,7 @@ import os
 import shutil
 import signal
 import threading
+import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
@@ -19,7 +20,7 @@ import pytest
 from fauna.cluster.chain.requests import LedgerConnection
 from fauna.cluster.peer_client import Unreachable
 from tests.cluster.chain.conftest import started
-from tests.cluster.chain.support import Timeline, behind_the_back, events, now, problems, rows
+from tests.cluster.chain.support import Timeline, behind_the_back, events, now, problems, query_node, rows
 from tests.harness.local_cluster import until
 from tests.harness.statements import errno
 from tests.router.shards import bank
@@ -312,3 +313,29 @@ def test_an_expired_binlog_waits_for_the_ledger():
             until(lambda: len(run(reading, "SHOW BINARY LOGS")) == 1, "a binlog that was read is not purged", 180)
             assert needed in run(stalled, "SHOW BINARY LOGS")
             os.kill(ledger, signal.SIGCONT)
+
+
+def test_a_killed_query_node_leaves_a_rebuild_whole_or_undone(cluster, client):
+    dice, whole = Random(1), "SELECT COUNT(*), SUM(v) FROM shop.p JOIN shop.c USING (id)"
+    run(client, "CREATE TABLE p (id INT PRIMARY KEY, v INT) SELECT seq id, 1 v FROM seq_1_to_5000")
+    run(client, "CREATE TABLE c (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES p (id)) SELECT id FROM p")
+
+    def undo(node, commit):
+        with closing(node.connect()) as connection:
+            run(connection, f"FLASHBACK TRANSACTION '{commit}'")
+
+    with query_node(cluster, "doomed") as node, ThreadPoolExecutor(1) as pool:
+        for _ in range(8):
+            [(commit,)] = run(client, "ALTER TABLE p DROP v", "SELECT @@last_commit")
+            _await_whole(cluster)
+            undoing = pool.submit(undo, node, commit)
+            time.sleep(dice.uniform(0, 1.5))
+            node.kill()
+            undoing.exception()
+            run(client, "CREATE OR REPLACE TABLE other (n INT)")  # it waits for the DDL lock, and settles the intent
+            if "`v`" not in run(client, "SHOW CREATE TABLE p")[0][1]:
+                run(client, f"FLASHBACK TRANSACTION '{commit}'")
+            assert run(client, whole) == [(5000, 5000)] and errno(client, "DELETE FROM p") == 1451
+            _await_whole(cluster)
+            node.restart()
+    assert not problems(client)
