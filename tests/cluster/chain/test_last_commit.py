@@ -42,7 +42,7 @@ def test_ddl_counts_and_every_kind_of_read_agrees(client, table):
         before = last_commit(client)
         name = run(client, ddl, "SHOW VARIABLES LIKE 'last_commit'")[0][1]
         assert last_commit(client) == name != before, ddl
-        assert errno(client, f"FLASHBACK TRANSACTION '{name}'") == 1235
+        assert run(client, f"FLASHBACK TRANSACTION '{name}' DRY RUN")[1][1:3] == ("shop", "names" if "names" in ddl else "t")
     run(client, *["INSERT INTO names VALUES (@@last_commit)"] * 3, "SET @n = 0", "SET @n = @n + 1, @c = @@last_commit")
     assert run(client, "SELECT @n, @c")[0] == (1, last_commit(client))
 
