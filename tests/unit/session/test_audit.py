@@ -222,12 +222,17 @@ def test_nothing_is_slower_for_who_is_not_recorded(tmp_path: Path) -> None:
         for text in ("CREATE DATABASE d", "USE d", "CREATE TABLE t (a INT PRIMARY KEY, b INT)", "INSERT INTO t VALUES (1, 1)"):
             run_on(session, text)
 
+        def counted(text: str) -> int:
+            results = []
+            work = meter.of(lambda: results.append(session.execute(text, inline=False)))
+            if results[0].durable is not None:
+                results[0].durable.wait()  # the next write would have to look at a commit that is under way
+            return work.calls
+
         def calls() -> list[int]:
-            found = []
-            for text in ("SELECT b FROM t WHERE a = 1", "UPDATE t SET b = 1 - b WHERE a = 1"):
-                # A run also pays for whatever a background thread has just left to it, so the cheapest one counts.
-                found.append(min(meter.of(lambda text=text: session.execute(text, inline=False)).calls for _ in range(50)))
-            return found
+            """A run also pays for whatever a background thread has just left to it, so the cheapest one counts."""
+            texts = "SELECT b FROM t WHERE a = 1", "UPDATE t SET b = 1 - b WHERE a = 1"
+            return [min(counted(text) for _ in range(50)) for text in texts]
 
         before = calls()
         run_on(session, "SET GLOBAL server_audit_logging = ON")
