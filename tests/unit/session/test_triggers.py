@@ -141,8 +141,8 @@ def test_every_way_to_write_meets_them(tmp_path: Path, shards: int) -> None:
             db.execute("INSERT INTO t VALUES " + ", ".join([f"({number}, 1)" for number in range(first + 6, first + 600)]))
 
         write(0)
-        before = db.query("SELECT NOW(6)")[0][0]
         db.execute("CREATE TRIGGER t_ai AFTER INSERT ON t FOR EACH ROW INSERT INTO log (id) VALUES (NEW.id)")
+        before = db.query("SELECT NOW(6)")[0][0]
         write(1000)
         assert db.query("SELECT COUNT(*), COUNT(DISTINCT id), MIN(id), MAX(id) FROM log")[0] == (600, 600, 1000, 1599)
         with pytest.raises(database.Error), db.transaction() as tx:
