@@ -17,7 +17,7 @@ import re
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager
-from itertools import islice
+from itertools import chain, islice
 from typing import Any, Final
 
 import apsw
@@ -47,6 +47,7 @@ BATCH_ROWS: Final = (16, 8192)
 """The least and the greatest number of rows in a batch."""
 _BATCH_BYTES: Final = 2 << 20
 _CHUNK_ROWS: Final = 512
+_VALUES_AT_ONCE: Final = 128
 _BACKLOG_MAX: Final = 500_000
 _DROP_WAIT_S: Final = 5.0
 _FIRST_ROWID: Final = -(1 << 63)
@@ -178,7 +179,7 @@ class FilledTable(_Shadow):
     def _insert(self, rows: Sequence[Params]) -> _Rows:
         """Insert rows, and return them as stored if the block needs them."""
         if (at := self._plan.rowid_at) >= 0:
-            self._run_each(self._plan.copy, rows)
+            self._insert_together(rows)
             return (
                 [(row[at], *row) for row in rows]
                 if self._plan.is_verbatim
@@ -189,6 +190,17 @@ class FilledTable(_Shadow):
             return self._read(LISTED, _listed([rowid for (rowid,) in rowids]))
         self._run_each(self._plan.copy, rows)  # twice as fast, and SQLite numbers the rows consecutively
         return self._read("rowid > ?1", (self._writer.handle.connection.last_insert_rowid() - len(rows),))
+
+    def _insert_together(self, rows: Sequence[Params]) -> None:
+        """Insert many rows with each statement, which costs half as much."""
+        width = len(rows[0])
+        at_once = max(_VALUES_AT_ONCE // width, 1)
+        whole = len(rows) - len(rows) % at_once
+        if whole:
+            sql = self._plan.copy + f", ({', '.join('?' * width)})" * (at_once - 1)
+            self._run_each(sql, [tuple(chain.from_iterable(rows[at : at + at_once])) for at in range(0, whole, at_once)])
+        if whole < len(rows):
+            self._run_each(self._plan.copy, rows[whole:])
 
 
 class ShadowTable(_Shadow):
