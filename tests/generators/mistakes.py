@@ -123,6 +123,8 @@ class Case:
     def rekey(self) -> None:
         if self.rows and self.first_key and self.free("k"):
             old, new = self.dice.choice(sorted(self.rows)), self.dice.choice(self.free("k"))
+            if self.states[0].get(new) == self.rows[old] | {"k": new}:
+                return  # a move back leaves a change of `at` alone, which the model does not hold
             self.run(f"UPDATE {self.table} SET k = {new} WHERE k = '{old}'")
             self.rows[new] = self.rows.pop(old) | {"k": new}
 
