@@ -6,6 +6,7 @@ id.  After ALTER TABLE has changed the key, what the rows of that time have of b
 
 from __future__ import annotations
 
+from itertools import batched
 from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.sqlite.columns import ROWID
@@ -135,18 +136,18 @@ def _without_reused_ids(session: State, undo: Undo) -> None:
     [(lowest, highest)] = undo.space.rows(f"SELECT min(m.{ROW_ID}), max(m.{ROW_ID}) {rows}")
     if lowest is None:
         return
-    turns, batch = f"{undo.plan}_turns", []
+    turns = f"{undo.plan}_turns"
     undo.space.run(f"CREATE TEMP TABLE {turns} ({ROW_ID}, time_us, sign, digest)")
     for layout, found in (each for table in undo.stored_tables for each in later_turns(session, undo, table)):
         at = layout.columns.index(ROWID)
         kept = [place for place, name in enumerate(layout.columns) if name in undo.names]
-        for time_us, row, sign in found:
-            if lowest <= row[at] <= highest:
-                batch.append((row[at], time_us, sign, unknown(repr([row[place] for place in kept]))[-16:]))
-            if len(batch) >= _TURNS_AT_ONCE:
-                undo.space.add(turns, batch)
-                batch.clear()
-    undo.space.add(turns, batch)
+        digested = (
+            (row[at], time_us, sign, unknown(repr([row[place] for place in kept]))[-16:])
+            for time_us, row, sign in found
+            if lowest <= row[at] <= highest
+        )
+        for batch in batched(digested, _TURNS_AT_ONCE, strict=False):
+            undo.space.add(turns, batch)
     net = f"SELECT {ROW_ID}, time_us, sum(sign) AS sign, digest FROM {turns} GROUP BY 1, 2 HAVING sum(sign)"
     returns = f"SELECT *, lag(digest) OVER (PARTITION BY {ROW_ID} ORDER BY time_us) AS deleted FROM ({net})"
     reused = f"SELECT {ROW_ID} FROM ({returns}) WHERE sign > 0 AND digest IS NOT deleted"

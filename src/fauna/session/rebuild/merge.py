@@ -29,6 +29,7 @@ from fauna.plan.context import StatementContext, using
 from fauna.session.ddl.ddl_context import ddl_context
 from fauna.session.ddl.on_shards import as_ddl_errors
 from fauna.session.flashback.steps import chained_shards
+from fauna.session.flashback.undo import listed
 from fauna.session.rebuild.rows import fetched
 from fauna.session.rebuild.site import Batches, Site, stored_names
 from fauna.shard.scratch import Scratch
@@ -173,9 +174,10 @@ class Merge:
         differs = chained("OR", [self._differs(column, each) for column, each in zip(self._columns, restores, strict=True)])
         present = f"FROM n LEFT JOIN a ON {joined('a', 'n')} LEFT JOIN b ON {joined('b', 'n')} WHERE"
         is_reused = "0" if self._key == [ROWID] else f"NOT {is_restored}"  # a later row may have any hidden id
-        later = f"NOT EXISTS (SELECT 1 FROM n WHERE {joined('b', 'n')})"
         if self._key == [ROWID]:
-            later = f"{not self._has_returned_rows():d}"
+            is_absent = f"{not self._has_returned_rows():d}"
+        else:
+            is_absent = f"NOT EXISTS (SELECT 1 FROM n WHERE {joined('b', 'n')})"
         everything, rows = f"'{'1' * len(self._columns)}'", "SELECT b.rowid, a.rowid, n.rowid"
         return [
             f"{rows}, iif({differs}, 'UPDATE', ''), {conflict}, {_mask(restores)}, iif({conflict}, {_mask(wanted)}, NULL) "
@@ -187,7 +189,7 @@ class Merge:
             f"SELECT NULL, NULL, n.rowid, '', {chained('OR', ['0', *self._lost_cells('')])}, '', NULL "
             f"{present} a.rowid IS NULL AND (b.rowid IS NULL OR NOT ({is_reused}))",
             f"SELECT b.rowid, NULL, NULL, 'INSERT', 0, {everything}, NULL FROM b "
-            f"WHERE {self._may_have_removed_rows:d} AND NOT EXISTS (SELECT 1 FROM a WHERE {joined('a', 'b')}) AND {later}",
+            f"WHERE {self._may_have_removed_rows:d} AND NOT EXISTS (SELECT 1 FROM a WHERE {joined('a', 'b')}) AND {is_absent}",
         ]
 
     def _has_returned_rows(self) -> bool:
@@ -249,10 +251,10 @@ class Merge:
 
     def _lost_cells(self, side: str) -> list[str]:
         """Return the conditions that a column which the commit added has been written since.  `side` has the row, or is ''."""
-        now, kept = self.sides["n"], {column.number for column in self._copy.table.columns}
-        lost = [each for each in now.columns if each.number not in kept and not each.generated]
         if self._copy.undone is None:
             return []
+        now, kept = self.sides["n"], {column.number for column in self._copy.table.columns}
+        lost = [each for each in now.columns if each.number not in kept and not each.generated]
         if side:
             return [f"n.{each.physical} IS NOT {self._value(side, now, each)}" for each in lost]
         fixed = [each for each in lost if not (each.default_expr or each.auto_increment or each.secret)]
@@ -384,7 +386,7 @@ class Merge:
         return self._batches(f"SELECT {', '.join(stored_names(self._copy.table))} FROM {self._copy.table.physical}")
 
     def _stored(self, side: str) -> str:
-        return ", ".join([f"{side}.{name}" for name in stored_names(self.sides[side])])
+        return listed(stored_names(self.sides[side]), side)
 
     def _batches(self, sql: str) -> Batches:
         return fetched(self._scratch.query(sql, (), self._session.watch, lambda: None))
