@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import random
 import threading
 import time
@@ -16,6 +17,7 @@ from fauna.shard.shard import Isolation, waited
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sqltypes import MustWait
 from tests.compliance.engine.actors import Actor, assert_idle, by_key, integrity, latest, scan
+from tests.harness.local_cluster import until
 
 ACCOUNTS = 20
 TOTAL = ACCOUNTS * 100
@@ -89,13 +91,13 @@ def test_bank(shard: SqliteShard, level: Isolation) -> None:
 
 def test_chaos_leaves_nothing_behind(shard: SqliteShard) -> None:
     """Clients that vanish while they wait, are killed, time out, leave results half read: nobody's lock or snapshot stays."""
-    until = time.monotonic() + 2
+    end_s = time.monotonic() + 2
     watches = [Watch() for _ in range(16)]
     failures: list[BaseException] = []
 
     def work(number: int) -> None:
         chance, watch = random.Random(number), watches[number]
-        while time.monotonic() < until:
+        while time.monotonic() < end_s:
             watch.clear()
             level = chance.choice(list(Isolation))
             actor = Actor(shard, level, watch=watch, lock_wait_timeout_s=chance.choice([0, 0.002, 1]))
@@ -118,7 +120,7 @@ def test_chaos_leaves_nothing_behind(shard: SqliteShard) -> None:
 
     def kill() -> None:
         chance = random.Random(99)
-        while time.monotonic() < until:
+        while time.monotonic() < end_s:
             chance.choice(watches).interrupt()
             time.sleep(0.0005)
 
@@ -128,8 +130,10 @@ def test_chaos_leaves_nothing_behind(shard: SqliteShard) -> None:
     for thread in threads:
         thread.join(30)
     assert not failures
+    gc.collect()  # a dropped result gives its connection back when it is finalized, and a traceback may refer to it
     assert_idle(shard)
-    assert shard.pool.open <= len(shard.pool._idle) + 1  # one belongs to the image
+    # One connection belongs to the image, and the packer borrows another now and then.
+    until(lambda: shard.pool.open <= len(shard.pool._idle) + 1, "a connection was not given back")
     assert integrity(shard) == "ok"
 
 
