@@ -5,11 +5,16 @@ from __future__ import annotations
 import random
 import shutil
 import signal
+import time
 from collections.abc import Callable, Iterable
+from operator import itemgetter
 from typing import Any, Final
+
+import pymysql
 
 from fauna.cluster.local.processes import Process, read_processes, server_of_agent
 from tests.cluster.drill_machines import Machines
+from tests.cluster.replica_group import lose_unsynced_relay_log
 from tests.harness.local_cluster import LocalCluster, until
 
 
@@ -156,6 +161,26 @@ def _replaced_then_primary(struck: Struck) -> list[str]:
     return [*names, struck.primary]
 
 
+def _power_loss_with_primary(struck: Struck) -> list[str]:
+    """The only other copy of some commits is in a replica's relay log. It loses power, and the primary stays away."""
+    holder, other = struck.dice.sample(struck.replicas, 2)
+    data = struck.cluster.directory / holder / "data" / "mariadb"
+    servers = {name: struck.server(name) for name in struck.replicas}
+    struck.pause([struck.programs[other]])  # it would restart its server
+    struck.kill([servers[other]])
+    with pymysql.connect(unix_socket=str(data / "socket"), user="root") as connection:
+        connection.query("FLUSH TABLES WITH READ LOCK")  # the replica goes on receiving, but applies nothing
+        time.sleep(struck.dice.uniform(0.3, 1))
+        struck.pause([struck.programs[holder], *reversed(struck.machine(struck.primary))])
+        struck.kill([servers[holder]])
+        servers[holder].wait_end(RECOVERY_S)
+    lose_unsynced_relay_log(data, struck.dice)
+    struck.kill([struck.programs[name] for name in struck.replicas])
+    nodes = struck.cluster.nodes
+    until(lambda: "primary" in map(itemgetter("role"), itemgetter(holder, other)(nodes())), "no replica takes over", RECOVERY_S)
+    return [struck.primary, holder, other]
+
+
 FAULTS: Final[dict[str, Callable[[Struck], list[str]]]] = {
     "kill the primary's server": _server_of_primary,
     "kill a replica's server": _server_of_replica,
@@ -173,6 +198,7 @@ FAULTS: Final[dict[str, Callable[[Struck], list[str]]]] = {
     "stop the primary's machine": _primary_stands_still,
     "stop the primary's server": _server_stands_still,
     "stop the coordinator": _coordinator_stands_still,
+    "lose a replica's unsynced relay log and the primary": _power_loss_with_primary,
     "lose a replica's directory": _directory_is_lost,
     "replace a lost node, then kill the primary's machine": _replaced_then_primary,
 }

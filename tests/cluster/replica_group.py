@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import datetime
 import json
+import os
+import random
 import shutil
 import socket
 import ssl
@@ -24,6 +26,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from fauna.cluster.data_node import DataNode, NodeOptions
+from fauna.cluster.mariadb.relay_syncs import read_mark
 from fauna.cluster.proxy.protocol import GREETING
 from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP, Group, State
@@ -62,6 +65,17 @@ def until(find: Callable[[], Any], wait_s: float = 60, what: str = "") -> Any:
         assert time.monotonic() < end_s, f"not in {wait_s} s: {what}"
         time.sleep(0.02)
     return found
+
+
+def lose_unsynced_relay_log(data: Path, dice: random.Random) -> None:
+    """Do to a killed server's relay logs what a power loss may: drop or garble all that the gate has not synced."""
+    synced = read_mark(data)
+    assert synced is not None
+    for file in data.glob("relay.0*"):
+        if file.name >= synced.file.name:
+            os.truncate(file, synced.offset if file == synced.file else 0)
+            with file.open("ab") as log:
+                log.write(dice.choice([dice.randbytes(5000), bytes(5000), b""]))
 
 
 class Nodes:

@@ -96,7 +96,7 @@ class ShardDrill(Drill):
         "kill the primary's machine and the query node", "kill the machines of all primaries",
         "stop the primary's machine", "stop the primary's agent", "stop the query node",
         "cut the primary from the replicas", "cut the primary from the query node", "cut the primary from all",
-        "cut the query node from all",
+        "cut the query node from all", "lose a replica's unsynced relay log and the primary",
     )  # fmt: skip
 
     def round(self, fault: str, seed: int) -> dict[str, Any]:

@@ -1,14 +1,22 @@
 """Relay log recovery keeps each complete transaction's rows, GTID and stamp, and applies nothing of an incomplete one."""
 
 import functools
+import os
+import random
+import select
+import socket
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 from pymysql.cursors import DictCursor
 
 from fauna.cluster.chain.stamp import CommitStamp, stamps_in
-from fauna.cluster.mariadb.relay_logs import apply_relay_logs
+from fauna.cluster.mariadb import relay_syncs
+from fauna.cluster.mariadb.acknowledgement_gate import AcknowledgementGate
+from fauna.cluster.mariadb.relay_logs import apply_relay_logs, restore_lost_names
+from fauna.cluster.mariadb.relay_syncs import MARK, RelaySyncs, read_mark
 from fauna.cluster.mariadb.settings import options
 from fauna.cluster.mariadb.sql import ServerFailed, ServerSql
 from fauna.link.mysql_connection import MysqlConnection
@@ -68,6 +76,7 @@ def pair(servers):
     source, _ = servers
     source.query("RESET MASTER")
     pair = Pair(*servers)
+    (pair.data / MARK).unlink(missing_ok=True)
     pair.sql.run(
         "STOP SLAVE", "RESET SLAVE ALL", "RESET MASTER", "SET GLOBAL gtid_slave_pos = '', slave_parallel_threads = 4",
         f"CHANGE MASTER TO MASTER_HOST = '{source.host}', MASTER_PORT = {source.port}, MASTER_USER = 'root', "
@@ -143,8 +152,11 @@ def test_a_crash_during_recovery_loses_nothing(pair):
 
 
 @pytest.mark.parametrize("distance", [-6, 4, 10, 20], ids=["row", "type", "size", "commit"])
-def test_damage_is_refused(pair, distance):
+@pytest.mark.parametrize("is_marked", [False, True])
+def test_damage_is_refused(pair, distance, is_marked):
     pair.write("DELETE FROM d.t")
+    if is_marked:
+        RelaySyncs(pair.data).sync()
     file, offset = pair.last_event()
     content = bytearray(file.read_bytes())
     content[offset + distance] ^= 64
@@ -159,3 +171,98 @@ def test_a_transaction_that_cannot_be_applied_is_refused_every_time(pair):
     for _ in range(2):
         with pytest.raises(ServerFailed, match="find record"):
             pair.recover()
+
+
+def test_the_loss_of_synced_events_is_refused(pair):
+    pair.write("DELETE FROM d.t")
+    RelaySyncs(pair.data).sync()
+    os.truncate(*read_mark(pair.data)._replace(offset=4))
+    with pytest.raises(ServerFailed, match="bytes were synced"):
+        pair.recover()
+
+
+def _inserts(first, count):
+    return "; ".join(f"{STAMP}INSERT INTO d.log VALUES ({n})" for n in range(first, first + count))
+
+
+@pytest.mark.parametrize("loss", ["cut between events", "cut in an event", "zeros", "garbage", "names"])
+def test_a_power_loss_keeps_what_was_synced_and_leaves_no_gap(pair, loss):
+    pair.write(_inserts(0, 30))
+    RelaySyncs(pair.data).sync()
+    expected, (file, offset) = state(pair.source), read_mark(pair.data)
+    pair.write(_inserts(30, 60))
+    later = [each for each in sorted(pair.data.glob("relay.0*")) if each.name > file.name]
+    assert len(later) > 1
+    pair.replica.kill()
+    content = file.read_bytes()
+    tails = {"cut in an event": content[offset : offset + 25], "zeros": bytes(999), "garbage": random.Random(1).randbytes(999)}
+    file.write_bytes(content[:offset] + tails.get(loss, b""))
+    for each in later if loss == "names" else ():
+        each.unlink()
+    restore_lost_names(pair.data)
+    pair.replica.restart()
+    for _ in range(2):
+        pair.recover()
+        assert state(pair.replica) == expected
+        assert not pair.sql.replication().get("Last_SQL_Errno")
+
+
+def test_recovery_reads_past_a_mark_that_is_behind(pair):
+    RelaySyncs(pair.data).sync()
+    pair.write(_inserts(0, 60))
+    pair.recover()
+    assert state(pair.replica) == state(pair.source)
+
+
+def _event(size):
+    return bytes(9) + size.to_bytes(4, "little") + bytes(size - 13)
+
+
+@pytest.fixture
+def gated(tmp_path):
+    """Provide a gate with the replica's and the source's end of a connection through it."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        with closing(AcknowledgementGate(f"127.0.0.1:{listener.getsockname()[1]}", tmp_path)) as gate:
+            with socket.create_connection(gate.address, 60) as replica, listener.accept()[0] as source:
+                source.settimeout(60)
+                yield gate, replica, source
+
+
+def test_an_acknowledgement_follows_the_syncs_of_all_new_logs_and_their_names(gated, tmp_path, monkeypatch):
+    _, replica, source = gated
+    synced = []
+
+    def note(name):
+        assert not select.select([source], [], [], 0)[0]
+        synced.append(name)
+
+    monkeypatch.setattr(relay_syncs, "sync_data", lambda file: note(Path(f"/proc/self/fd/{file}").readlink().name))
+    monkeypatch.setattr(relay_syncs, "sync_directory", lambda _: note("."))
+
+    def acknowledge(**written):
+        for name, data in written.items():
+            with (tmp_path / f"relay.00000{name[-1]}").open("ab") as file:
+                file.write(data)
+        synced.clear()
+        replica.sendall(b"!")
+        assert source.recv(1) == b"!"
+        file, offset = read_mark(tmp_path)
+        return {name.removeprefix("relay.00000") for name in synced} - {MARK}, file.name[-1], offset
+
+    start = b"\xfebin" + _event(96)
+    (tmp_path / "relay.index").touch()
+    assert acknowledge(log1=start) == ({"1", "relay.index", "."}, "1", 100)
+    assert acknowledge(log1=_event(50) + _event(50)[:30]) == ({"1"}, "1", 150)  # the server is in the middle of a write
+    assert acknowledge(log1=bytes(20), log2=start, log3=start) == ({"1", "2", "3", "relay.index", "."}, "3", 100)
+    for number in (1, 2, 3):
+        (tmp_path / f"relay.00000{number}").unlink()
+    assert acknowledge(log5=start) == ({"5", "relay.index", "."}, "5", 100)  # the fourth is purged too
+
+
+def test_a_failed_sync_closes_the_gate(gated, monkeypatch):
+    gate, replica, source = gated
+    status = {"Slave_SQL_Running": "Yes", "Slave_IO_Running": "Yes", "Master_Host": "127.0.0.1", "Master_Port": gate.address[1]}
+    assert gate.is_used(status)
+    monkeypatch.setattr(relay_syncs, "sync_directory", lambda _: os.fsync(1 << 30))
+    replica.sendall(b"!")
+    assert source.recv(1) == b"" and not gate.is_used(status)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import random
 import shutil
 import signal
 import socket
@@ -26,7 +27,15 @@ from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP
 from fauna.errors import SqlError
 from fauna.router.backend.reachability import Reachability
-from tests.cluster.replica_group import NEEDS_PROGRAMS, Nodes, connect_through_proxy, make_certificates, three_nodes, until
+from tests.cluster.replica_group import (
+    NEEDS_PROGRAMS,
+    Nodes,
+    connect_through_proxy,
+    lose_unsynced_relay_log,
+    make_certificates,
+    three_nodes,
+    until,
+)
 
 pytestmark = NEEDS_PROGRAMS
 
@@ -71,6 +80,30 @@ def test_another_leads_when_the_primary_is_killed_and_the_old_one_comes_back(nod
     _write(nodes, 1)
     assert time.monotonic() - began_s < 10
     assert _rows(nodes, new) == before + 1
+    until(lambda: _all_equal(nodes), what="the old primary follows")
+
+
+def test_a_replica_loses_its_unsynced_relay_log_together_with_the_primary(nodes: Nodes) -> None:
+    old = nodes.open(members=3)
+    until(lambda: _all_equal(nodes))
+    holder, other = [nodes.server(name) for name in sorted(nodes.running.keys() - {old})]
+    with holder.control_lock, other.control_lock:
+        until(lambda: holder.source() == nodes.group().members[old].replication)
+        assert holder.sql.replication()["Master_SSL_Allowed"] == "Yes"
+        other.stop_receiving()
+        holder.sql.run("STOP SLAVE SQL_THREAD")
+        _write(nodes, 10)
+        holder.sql.run("FLUSH LOCAL RELAY LOGS")
+        _write(nodes, 10)
+        acknowledged = _rows(nodes, old)
+        holder.process.kill()
+        nodes.server(old).process.kill()
+        nodes.stop(old)
+        lose_unsynced_relay_log(holder.process.place.data, random.Random(1))
+        holder.start(is_primary=False)
+    assert _rows(nodes, nodes.open(but=old)) == acknowledged
+    nodes.start(old)
+    _write(nodes, 1)
     until(lambda: _all_equal(nodes), what="the old primary follows")
 
 

@@ -137,6 +137,7 @@ class Agent:
         self.shut()
         self._resign()
         self.leader_lease.close()
+        self.server.close_gate()
         self.server.process.stop()
         self.role_changes.close()
         self._heartbeat.end()
@@ -238,6 +239,7 @@ class Agent:
             )
         source = self._observer.group.members[primary]
         with self.server.control_lock, self._peers.asked(source.address, {"copy": True}, _COPY_IDLE_S_MAX) as (_, line):
+            self.server.close_gate()
             replace_with(self.server.process, pieces(line), can_repeat=True)
         self.server.failed = False
         self.server.start(is_primary=False)
@@ -322,13 +324,13 @@ class Agent:
             raise FaunaError(
                 f"this server cannot catch up with '{other}', which has newer transactions; this server will be cloned again"
             )
-        self.server.sql.stop_receiving()
+        self.server.stop_receiving()
 
     def _attach(self, _: str) -> None:
         assert self._observer.group is not None
         epoch, members = self.leader_lease.epoch, self._observer.group.members
         if self._observer.attached != epoch:
-            self.server.sql.detach()
+            self.server.detach()
         self._observer.attached = epoch
         for name, address in self._observer.others():
             question = {

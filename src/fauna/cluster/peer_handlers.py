@@ -158,6 +158,7 @@ class PeerHandlers:
             try:
                 logged, applied = self._server.sql.positions()
                 found |= {"gtid": logged or applied, "lag_ms": 0 if fence_state.is_primary else self._server.lag_ms()}
+                found["source"] = self._server.source()
                 found["mariadb"] = self._server.sql.run("SELECT VERSION() AS version")[0]["version"]
             except ServerFailed as problem:
                 found["problem"] = str(problem)
@@ -190,7 +191,7 @@ class PeerHandlers:
             self._fence_state.shut()
             server.shut()
             server.sql.end_reads()
-            return server.sql.stop_receiving()
+            return server.stop_receiving()
 
     def _follow(self, node: str, question: Reply) -> Reply:
         self._promises.obey(node, int(question["epoch"]))

@@ -43,6 +43,7 @@ class NodeStatus:
     problem     the reason why it does not respond
     http_port   in a local cluster, the port of its health checks and metrics
     ledger      the last report of a data node's ledger; None with --chain off
+    source      the address of the server that a replica follows
     """
 
     name: str
@@ -61,6 +62,7 @@ class NodeStatus:
     problem: str = ""
     http_port: int | None = None
     ledger: dict[str, Any] | None = None
+    source: str = ""
 
 
 def asked(name: str, address: str, peers: Peers, shard: int = 0) -> NodeStatus:
@@ -79,7 +81,7 @@ def asked(name: str, address: str, peers: Peers, shard: int = 0) -> NodeStatus:
         name, "data", answer.get("role") if state == "up" else None, shard, answer.get("pid"), int(answer.get("port", port + 1)),
         answer.get("lag_ms"), answer.get("epoch"), state, _ahead_ms(answer.get("utc_us"), asked_us),
         (answer["faunadb"], answer["mariadb"]) if answer.get("mariadb") else None, answer.get("free_bytes"), host, problem,
-        ledger=answer.get("ledger"),
+        ledger=answer.get("ledger"), source=answer.get("source", ""),
     )  # fmt: skip
 
 

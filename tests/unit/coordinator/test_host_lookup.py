@@ -6,10 +6,12 @@ import asyncio
 import socket
 import threading
 from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
 
 import pytest
 
-from fauna.cluster.mariadb.source import Source, numeric_address
+from fauna.cluster.mariadb.acknowledgement_gate import AcknowledgementGate
 from fauna.cluster.topology import Group, Member
 from fauna.coordinator import host_lookup
 from fauna.coordinator.host_lookup import connect, look_up, open_connection
@@ -84,19 +86,17 @@ def test_a_published_address_serves_while_the_resolver_hangs(resolver: Resolver)
         assert look_up("a.test").addresses(60) == [ip]
 
 
-def test_a_replica_is_given_the_address_that_listens(resolver: Resolver) -> None:
-    resolver.names["a.test"] = ["127.0.0.2", "127.0.0.1"]
+def test_a_replica_reaches_its_primary_at_the_address_that_listens(resolver: Resolver, tmp_path: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener, socket.socket() as reserved:
         port = listener.getsockname()[1]
         reserved.bind(("127.0.0.2", port))
-        assert numeric_address(("a.test", port)) == ("127.0.0.1", port)
-
-
-def test_a_replica_notices_that_its_primary_has_another_address(resolver: Resolver) -> None:
-    source, names = Source(), {("a.test", 1): "a"}
-    source.set(("a.test", 1), ("127.0.0.1", 1))
-    status = {"Slave_SQL_Running": "Yes", "Slave_IO_Running": "Connecting", "Master_Host": "127.0.0.1", "Master_Port": 1}
-    resolver.names["a.test"] = ["127.0.0.1"]
-    assert [source.followed(status, names) for _ in range(3)] == ["a"] * 3
-    resolver.names["a.test"] = ["127.0.0.2"]
-    until(lambda: source.followed(status, names) is None, "the replica keeps the old address")
+        listener.settimeout(60)
+        with closing(AcknowledgementGate(f"a.test:{port}", tmp_path)) as gate:
+            resolver.names["a.test"] = ["127.0.0.2"]
+            with socket.create_connection(gate.address, 60) as replica:
+                assert replica.recv(1) == b""
+            resolver.names["a.test"] = ["127.0.0.2", "127.0.0.1"]
+            until(lambda: len(look_up("a.test").addresses(60)) == 2, "the old address is kept")
+            with socket.create_connection(gate.address, 60) as replica, listener.accept()[0] as primary:
+                primary.sendall(b"!")
+                assert replica.recv(1) == b"!"

@@ -107,7 +107,7 @@ class Observer:
             self._node.node_identity.must_be_of(group)
         elif asked:
             self._node.node_identity.must_be_new()
-        names = {host_and_port(member.replication): name for name, member in group.members.items()} if group is not None else {}
+        names = {member.replication: name for name, member in group.members.items()} if group is not None else {}
         server = self._server.observe(names)
         if self._was_running and not server.running:
             self._down_since_s = boottime_s()

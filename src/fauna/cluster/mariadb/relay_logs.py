@@ -7,32 +7,52 @@ therefore applies them first, by file and offset. See docs/decisions/0024-relay-
 from __future__ import annotations
 
 import logging
+import re
 import time
 from pathlib import Path
 from typing import Final
 
 from fauna.binlog.cursor import BinlogError
-from fauna.binlog.files import Location, Span, transactions_after
+from fauna.binlog.files import Location, Span, number_of, transactions_after
 from fauna.cluster.failover.gtid import position_of
+from fauna.cluster.mariadb.relay_syncs import INDEX, clear_mark, read_mark
 from fauna.cluster.mariadb.sql import THREADS_S_MAX, ServerFailed, ServerSql
 
 log = logging.getLogger("fauna")
 _PROGRESS_S: Final = 10.0
-_INDEX: Final = "relay.index"
 _POLL_S: Final = 0.02
 _FAILED: Final = "the received changes cannot be applied"
 
 
+def restore_lost_names(data: Path) -> None:
+    """Create an empty file for each listed log whose name a power loss has undone. MariaDB would otherwise open none of them."""
+    try:
+        synced = read_mark(data)
+        for file in _listed(data):
+            if synced is not None and number_of(file) > number_of(synced.file) and not file.exists():
+                file.touch(0o644)
+    except OSError as problem:
+        raise ServerFailed(f"{_FAILED}: {problem}") from None
+
+
+def _listed(data: Path) -> list[Path]:
+    index = data / INDEX
+    return [data / name for name in re.findall(r"relay\.\d{6,}", index.read_text("latin-1"))] if index.exists() else []
+
+
 def apply_relay_logs(data: Path, sql: ServerSql) -> None:
     """Apply the relay logs in a data directory. Its server must be running, with both replication threads stopped."""
-    if not sql.replication() or not (data / _INDEX).exists():
-        return
     try:
-        span = transactions_after(position_of(*sql.positions()), [data / name for name in (data / _INDEX).read_text().split()])
+        if not (files := _listed(data)):
+            return
+        span, torn_at = transactions_after(position_of(*sql.positions()), files, read_mark(data))
+        if span is not None:
+            _apply(span, sql)
+        if torn_at is not None:
+            clear_mark(data)
+            sql.detach()  # the SQL thread may have read ahead, and its error would count as a failure to replicate
     except (BinlogError, OSError) as problem:
         raise ServerFailed(f"{_FAILED}: {problem}") from None
-    if span is not None:
-        _apply(span, sql)
     logged, applied = sql.positions()
     if position_of(logged) > position_of(applied):
         sql.run(f"SET GLOBAL gtid_slave_pos = '{logged}'")

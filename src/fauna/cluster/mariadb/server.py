@@ -6,22 +6,22 @@ import logging
 import os
 import threading
 import time
-from typing import Final
+from typing import Any, Final
 
 from fauna.cluster.failover import decide
 from fauna.cluster.failover.gtid import furthest, position_of
+from fauna.cluster.mariadb.acknowledgement_gate import AcknowledgementGate
 from fauna.cluster.mariadb.clone import POSITION_FILE
 from fauna.cluster.mariadb.lag import ReplicationLag
 from fauna.cluster.mariadb.limits import reserve_connections
 from fauna.cluster.mariadb.process import START_S_MAX, Place, ServerProcess
 from fauna.cluster.mariadb.progress import BINLOG, STALLED_S, CommitProgress, end_of_log
-from fauna.cluster.mariadb.relay_logs import apply_relay_logs
+from fauna.cluster.mariadb.relay_logs import apply_relay_logs, restore_lost_names
+from fauna.cluster.mariadb.relay_syncs import clear_mark
 from fauna.cluster.mariadb.settings import FILE_NAME, RESET, differences, session_defaults, untested
-from fauna.cluster.mariadb.source import Source, numeric_address
 from fauna.cluster.mariadb.sql import ANSWER_S_MAX, Acknowledgements, ServerFailed, ServerSql
 from fauna.cluster.mariadb.versions import refuse_downgrade, upgrade_system_tables
 from fauna.cluster.prerequisites import explained
-from fauna.cluster.topology import host_and_port
 from fauna.errors import FaunaError, StartError
 
 log = logging.getLogger("fauna")
@@ -47,7 +47,7 @@ class Server:
         self.failure = "its history prevents it from replicating"  # why it has `failed`, as a clause for the log
         self.progress = CommitProgress()
         self._lag = ReplicationLag()
-        self._source = Source()
+        self._gate: AcknowledgementGate | None = None
         self._was_full = False
         self._tried_s = 0.0
         self._pulse_end: str | None = None  # the end of the binlog after the last test commit, if that was acknowledged
@@ -59,7 +59,9 @@ class Server:
         """Start the server. On return it responds, is read-only and has applied its relay logs."""
         with self.control_lock:
             self.writable = False
+            self.close_gate()
             refuse_downgrade(self.process)
+            restore_lost_names(self.process.place.data)
             self.process.start(is_primary=is_primary)
             try:
                 self._wait_until_ready()
@@ -136,7 +138,7 @@ class Server:
         installed = self.process.is_installed
         return decide.Server(installed, running=False, able=not installed or room, failed=self.failed, problem=self.failure)
 
-    def observe(self, names: dict[tuple[str, int], str]) -> decide.Server:
+    def observe(self, names: dict[str, str]) -> decide.Server:
         """Return the server's state. `names` maps server addresses to member names."""
         if self.process.running and not self.process.is_installed:
             self.process.kill()  # its files were deleted, so it would fail on the next one that it opens
@@ -167,7 +169,7 @@ class Server:
         if status.get("Last_IO_Errno") == _UNREACHABLE_POSITION or stopped:
             self.failed = True
             self.failure = f"its server cannot replicate: {status.get('Last_SQL_Error') or status.get('Last_IO_Error')}"
-        follows = self._source.followed(status, names)
+        follows = names.get(self._source_in(status))
         self._answered = decide.Server(
             able=able, writable=self.writable, position=position, follows=follows, failed=self.failed,
             listeners=listeners, problem=self.failure if able else _CANNOT_COMMIT if room else _DISK_FULL,
@@ -217,23 +219,51 @@ class Server:
 
     # ── replication ──
 
+    def _source_in(self, status: dict[str, Any]) -> str:
+        """Return the address that a server with this SHOW SLAVE STATUS replicates from, or "". That row names only the gate."""
+        gate = self._gate
+        return gate.source if gate is not None and gate.is_used(status) else ""
+
+    def source(self) -> str:
+        return self._source_in(self.sql.replication())
+
     def follow(self, address: str, user: str) -> bool:
         """Replicate from `address`. Return False if the server already does."""
-        there = host_and_port(address)
-        numeric = numeric_address(there)
         with self.control_lock:
             place = self.process.place
             certificates = self.process.run_as.seen(place.readable_certificates) if place.certificates is not None else ""
             status = self.sql.replication()
-            if (
-                self._source.is_set_to(there, numeric)
-                and self._source.followed(status, {there: address})
-                and not status["Last_IO_Errno"]
-            ):
+            if self._source_in(status) == address and not status["Last_IO_Errno"]:
                 return False
             if status:
-                self.sql.stop_receiving()  # otherwise the received changes would be deleted
+                self.stop_receiving()  # otherwise the received changes would be deleted
             self.failed = False
-            self._source.set(there, numeric)
-            self.sql.follow(*numeric, user, certificates)
+            self._release_relay_logs()
+            try:
+                gate = self._gate = AcknowledgementGate(address, place.data)
+            except OSError as problem:
+                raise ServerFailed(f"cannot listen on the loopback interface: {problem}") from None
+            self.sql.follow(*gate.address, user, certificates)
             return True
+
+    def stop_receiving(self) -> int:
+        """Stop receiving and acknowledging, wait until all received changes are applied, and return the position."""
+        self.close_gate()  # first, so that MariaDB does not wait for an unreachable source
+        return self.sql.stop_receiving()
+
+    def detach(self) -> None:
+        """Stop being a replica. All received changes must be applied."""
+        self._release_relay_logs()
+        self.sql.detach()
+
+    def close_gate(self) -> None:
+        if self._gate is not None:
+            self._gate.close()
+
+    def _release_relay_logs(self) -> None:
+        """Prepare for the deletion of the relay logs, whose names the next ones reuse."""
+        self.close_gate()
+        try:
+            clear_mark(self.process.place.data)
+        except OSError as problem:
+            raise ServerFailed(f"cannot write to the data directory: {problem}") from None

@@ -26,7 +26,7 @@ SAFE: Final[Mapping[str, str]] = {
     "binlog_row_image": "FULL",
     "binlog_row_metadata": "FULL",
     "sync_binlog": "1",
-    "sync_relay_log": "1",
+    "binlog_checksum": "CRC32",  # recovery finds the end of a torn relay log by it
     "innodb_flush_log_at_trx_commit": "1",
     "innodb_snapshot_isolation": "ON",
     "innodb_doublewrite": "ON",
@@ -44,7 +44,8 @@ DEFAULTS: Final[Mapping[str, str]] = {
     "max_connections": "2500",  # two query nodes with a transaction for each of their 1,200 clients
     "max_allowed_packet": "64M",
     "max_binlog_cache_size": "512M",  # the largest transaction; other commits wait while a replica receives it
-    "binlog_row_event_max_size": "1M",  # a replica syncs its relay log after each event
+    "binlog_row_event_max_size": "1M",  # large statements take fewer events
+    "sync_relay_log": "0",  # the acknowledgement gate syncs it
     "binlog_expire_logs_seconds": str(10 * 24 * 3600),  # a weekly incremental backup may be three days late
     "max_binlog_size": "256M",  # files expire whole, and only when a new one is started
     "slave_connections_needed_for_purge": "0",  # otherwise the replicas of newer servers never expire their binlogs
