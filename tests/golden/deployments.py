@@ -15,7 +15,6 @@ _GLOBAL_READ_LOCK = "FLUSH TABLES WITH READ LOCK of all tables is error 1235 on 
 _SNAPSHOT = "data nodes have innodb_snapshot_isolation on, with which there are no lost updates; the recorded answers are without"
 _TABLE_LOCKS = "MariaDB holds the table locks, and the query node plans DDL before it asks MariaDB"
 _REPLICATION = "a query node does not describe itself as a data node"
-_RELEVANCE = "a planned search has no word statistics"
 _NO_CHAIN = "this test's cluster has no chain"
 _ROW_ORDER = "without ORDER BY the rows come in another order"
 _ROWS_BY_SHARD = "each shard numbers, and meets, the rows that it copies by itself"
@@ -23,7 +22,6 @@ _GAPS = "refused rows leave other gaps in AUTO_INCREMENT"
 _DDL_UNDER_LOCKS = "DDL under LOCK TABLES is error 1235"
 _WRITE_ORDER = "without ORDER BY, a write visits the rows shard by shard"
 _LOCKS_MORE = "FOR UPDATE with LIMIT locks that many rows on each shard"
-_RARITY = "a word's rarity is known for one shard only"
 _WARNING_ORDER = "warnings come in the order of the shards"
 
 SHARDS: Differences = {
@@ -35,9 +33,6 @@ SHARDS: Differences = {
         "ALTER TABLE t MODIFY b INT": _ROWS_BY_SHARD,
         "ALTER TABLE w MODIFY a TINYINT NOT NULL": _ROWS_BY_SHARD,
     },
-    "fulltext/boolean_mode": {"SELECT id, ROUND(MATCH (a, b) AGAINST ('+apple banana' IN": _RARITY},
-    "fulltext/elsewhere": {"SELECT id, MATCH (t) AGAINST ('apple cherry') AS r FROM": _RARITY},
-    "fulltext/natural_language": {"SELECT id, ROUND(MATCH (title, body) AGAINST ('basil water'),": _RARITY},
     "functions/json": {
         "SELECT id, CASE JSON_EXTRACT(doc, '$') WHEN 'null' THEN": _WARNING_ORDER,
         "SELECT id, CAST(JSON_EXTRACT(doc, '$') AS SIGNED) AS s FROM": _WARNING_ORDER,
@@ -81,9 +76,6 @@ QUERY_NODE: Differences = {
 # With plan_all_statements, besides those.
 PLANNED: Differences = {
     "query/key_order": {"SELECT k FROM word": _ROW_ORDER},
-    "fulltext/boolean_mode": {"SELECT id, ROUND(MATCH (a, b) AGAINST ('+apple banana' IN": _RELEVANCE},
-    "fulltext/elsewhere": {"SELECT id, MATCH (t) AGAINST ('apple cherry') AS r FROM": _RELEVANCE},
-    "fulltext/natural_language": {"SELECT id, ROUND(MATCH (title, body) AGAINST ('basil water'),": _RELEVANCE},
     "query/set_operations_sorted": {
         "SELECT x, y FROM a WHERE x = 1 UNION SELECT * FROM b WHERE": _ROW_ORDER,
         "SELECT x FROM a WHERE (x, y) IN (SELECT x, y FROM b UNION": _ROW_ORDER,

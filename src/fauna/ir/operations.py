@@ -464,17 +464,26 @@ class Near(Operation):
 
 @immutable
 class FullTextRelevance(Operation):
-    """A row's full-text relevance.  Operands: the search string, the rowid, and the row's texts.
+    """A row's full-text relevance.  Operands: the search string, the rowid, the table's word counts, and the row's texts.
+
+    Without word counts, those of the index apply.  Without either, word rarity does not count.
 
     index   the engine's name of the index; "" if there is none where the row is
     words   the tokenizer rules, see `sql.fulltext.words.Rules`
     mode    NATURAL or BOOLEAN
-    alone   no statistics of other rows are known, so word rarity does not count
-    tests   return only whether the row matches
+    tests   return only whether the row matches.  That needs no word counts, so their operand is kept in `unused_counts`
+    counts  return word counts: those of the whole index, or without one those of the row
     """
 
     index: str
     words: str
     mode: str
-    alone: bool = False
     tests: bool = False
+    counts: bool = False
+    unused_counts: object = None
+
+
+SUM_OF_WORD_COUNTS: Final = LibraryAggregate("FT_COUNTS")
+"""The aggregate over the `FullTextRelevance.counts` of disjoint rows."""
+WORD_COUNTS: Final = "WORD COUNTS"
+"""The name of the aggregate that gives a table's word counts."""

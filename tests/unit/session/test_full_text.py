@@ -96,3 +96,25 @@ def test_stop_words_stay_with_their_key(tmp_path: Path) -> None:
         db.execute("INSERT INTO t VALUES (1, 'the lamp', NULL)")
         assert (found(db, "lamp"), found(db, "the")) == ([], [1])
         assert {row.state for row in db.verify()} == {"ok"}
+
+
+def test_relevance_is_the_same_on_any_number_of_shards(tmp_path: Path) -> None:
+    searches = ["'saffron water'", "'+water sou* >saffron' IN BOOLEAN MODE", "'saffron' WITH QUERY EXPANSION", "NULL"]
+    queries = [
+        "SELECT id, {0} FROM t ORDER BY id",
+        "SELECT {0} FROM t WHERE id = 2",
+        "SELECT id FROM t WHERE {0} LIMIT 4",
+        "SELECT t.id, {0} FROM t JOIN t u ON u.id = t.id + 1 ORDER BY 2 DESC, 1 LIMIT 9",
+        "SELECT id, {0} FROM t WHERE id < 5 UNION SELECT 99, 0 ORDER BY 1",
+    ]
+    answers = []
+    for shards, placement in ((1, ""), (4, ""), (4, "SINGLE"), (4, "BROADCAST")):
+        path = tmp_path / f"{shards}{placement}"
+        with database.connect(path=path, database="shop", settings=Settings(data=path, shards=shards)) as db:
+            db.execute(f"CREATE TABLE t (id INT PRIMARY KEY, b TEXT, r DOUBLE, FULLTEXT (b)) {placement}")
+            db.execute("INSERT INTO t (id, b) VALUES (1, 'saffron bread'), (2, 'water water'), (3, NULL)")
+            db.execute("INSERT INTO t (id, b) SELECT seq, IF(seq MOD 4, 'water soup', 'bread') FROM seq_4_to_40")
+            db.execute("UPDATE t SET r = MATCH (b) AGAINST ('saffron water')")
+            texts = [query.format(f"MATCH (t.b) AGAINST ({search})") for query in queries for search in searches]
+            answers.append({text: list(map(tuple, db.query(text))) for text in [*texts, "SELECT r FROM t ORDER BY id"]})
+    assert answers == answers[:1] * 4

@@ -7,7 +7,7 @@ from dataclasses import field
 
 from fauna.access.subjects import Subject
 from fauna.catalog.schema import Catalog, Table
-from fauna.ir.expressions import BoundQuery
+from fauna.ir.expressions import BoundQuery, Typed
 from fauna.nodes import immutable, mutable, replace
 from fauna.parser import ast
 from fauna.plan.compiler import Compiler
@@ -164,6 +164,7 @@ class BindContext:
     volatile: bool = False  # set when the plan must not be reused (user variables, sequences)
     sets_insert_id: bool | None = None  # the statement calls LAST_INSERT_ID(n); None until that matters
     limited: dict[str, BoundQuery] = field(default_factory=dict)  # by derived table alias: the query whose LIMIT is inside it
+    word_counts: dict[tuple[str, str, Typed], Typed] = field(default_factory=dict)  # by index, mode and search
     alias_count: int = 0
     view_depth: int = 0
     statement: ast.Statement | None = None

@@ -22,7 +22,7 @@ from fauna.ir.expressions import (
     has_aggregate,
     has_window,
 )
-from fauna.ir.operations import Average, Count, Extreme, LimitPlusOffset, Sum, SumOfCounts
+from fauna.ir.operations import SUM_OF_WORD_COUNTS, WORD_COUNTS, Average, Count, Extreme, LimitPlusOffset, Sum, SumOfCounts
 from fauna.sql.bind.bound_trees import expressions_of, nodes_of
 from fauna.sql.bind.writes.target_rows import rowid_of
 from fauna.sql.distribute.conditions import varies
@@ -75,7 +75,7 @@ def _is_two_step(node: AggregateOp) -> bool:
         return node.type.kind not in CHARS
     # A sum of DOUBLEs depends on the order in which they are added.
     exact = node.type.kind is Kind.DECIMAL
-    return node.name == "COUNT" or exact and node.name in ("SUM", "AVG")
+    return node.name in ("COUNT", WORD_COUNTS) or exact and node.name in ("SUM", "AVG")
 
 
 def is_distinct_texts(select: BoundSelect) -> bool:
@@ -185,6 +185,8 @@ def of_parts(node: AggregateOp, place: Callable[[AggregateOp], Typed]) -> Aggreg
     """Return the aggregate over partial results.  `place` has a shard compute an aggregate, and returns its column."""
     if node.name == "COUNT":
         return replace(node, args=(place(node),), operation=SumOfCounts())
+    if node.name == WORD_COUNTS:
+        return replace(node, args=(place(node),), operation=SUM_OF_WORD_COUNTS)
     average = node.operation
     if not isinstance(average, Average):
         return replace(node, args=(place(node),))
@@ -208,12 +210,11 @@ def gathered_column(position: int, node: Typed) -> ColumnRef:
     return ColumnRef(node.type, node.nullable, GATHERED, f"c{position}", f"c{position}")
 
 
-def split(select: BoundSelect, *, whole_groups: bool, ordered: bool, numbers_ties: bool = False) -> Split:
+def split(select: BoundSelect, *, whole_groups: bool, ordered: bool) -> Split:
     """Split a SELECT that each shard can run on its own rows.
 
     whole_groups  no group has rows on several shards
     ordered       the result may depend on the order in which rows are read
-    numbers_ties  among rows that sort alike, LIMIT keeps those that a single shard would
     """
     if not whole_groups:
         return _regrouped(select, ordered)
@@ -221,10 +222,10 @@ def split(select: BoundSelect, *, whole_groups: bool, ordered: bool, numbers_tie
         # The first of equal texts is shown, as in a group.
         grouped = _regrouped(replace(select, distinct=False, group_by=tuple([OrderKey(o.expr) for o in select.outputs])), ordered)
         return grouped._replace(finish=replace(grouped.finish, distinct=True, group_by=()))
-    return _sorted(select, numbers_ties)
+    return _sorted(select)
 
 
-def _sorted(select: BoundSelect, numbers_ties: bool) -> Split:
+def _sorted(select: BoundSelect) -> Split:
     """Split a SELECT whose groups, if any, are complete: DISTINCT, the order and the limit are applied again."""
     outputs = [OutputColumn("", f"c{i}", o.expr) for i, o in enumerate(select.outputs)]
     order: list[OrderKey] = []
@@ -237,7 +238,7 @@ def _sorted(select: BoundSelect, numbers_ties: bool) -> Split:
     limited = select.limit is not None and not select.distinct
     first_row = -1
     # Without ORDER BY, the first rows are those that a single shard would return first; likewise among equal texts.
-    by_appearance = limited and (not order or numbers_ties)
+    by_appearance = limited and not order
     if select.distinct and len(outputs) > len(select.outputs):
         by_appearance = any(o.expr.type.kind in CHARS for o in select.outputs)
     if by_appearance and has_row_numbers(select.source) and not select.group_by:

@@ -36,7 +36,7 @@ from fauna.ir.expressions import (
     conjuncts,
     has_window,
 )
-from fauna.ir.operations import SAME, FullTextRelevance, Near, OneValue
+from fauna.ir.operations import SAME, SUM_OF_WORD_COUNTS, WORD_COUNTS, FullTextRelevance, Near, OneValue
 from fauna.plan.distribution import COMPUTED, Distribution, Gather, Input, Route
 from fauna.plan.parameters import ShardStatement
 from fauna.sql.bind.bound_trees import everything, nodes_of, rewritten, with_parts
@@ -49,6 +49,7 @@ from fauna.sql.distribute.early_aggregation import aggregated_early
 from fauna.sql.distribute.fragments import Fragment, Layout, layout_of, table_name, tables_in
 from fauna.sql.distribute.from_clause import Colocated, colocated_in, filters_of, required_sources, required_terms, with_sources
 from fauna.sql.distribute.gathers import compiled, gather_of
+from fauna.sql.distribute.page_order import with_total_order
 from fauna.sql.distribute.partial_aggregates import GATHERED, is_indifferent, split
 from fauna.sql.distribute.place import is_spread
 from fauna.sql.distribute.query_parts import free_sources, is_closed, mentions_of, sources_in
@@ -113,7 +114,8 @@ class _Planner:
             by_row = isinstance(query.source, TableSource) and not query.group_by
             self.gathers.append(gather_of(self._context, name, _streamed(query, by_row), route))
             return None, by_row
-        part, finish, first_row = split(query, whole_groups=whole_groups, ordered=not is_indifferent(query))
+        in_order = with_total_order(query, remote=self._context.remote)
+        part, finish, first_row = split(in_order, whole_groups=whole_groups, ordered=not is_indifferent(query))
         layout = layout_of(part, first_row)
         table = table_name(name, layout.columns)
         self.gathers.append(gather_of(self._context, table, layout, route))
@@ -128,7 +130,7 @@ class _Planner:
         return self._context.compiler.statement(final)
 
     def _with_inputs(self, query: BoundQuery) -> BoundQuery:
-        """Replace the uncorrelated scalar subqueries of each WHERE by values that are computed first."""
+        """Replace the uncorrelated scalar subqueries of each WHERE, and word counts, by values that are computed first."""
 
         def in_condition(part: Any) -> Any:
             if isinstance(part, QueryOp) and self._is_input(part):
@@ -136,6 +138,8 @@ class _Planner:
             return in_query(part)
 
         def in_query(part: Any) -> Any:
+            if isinstance(part, QueryOp) and _counts_words(part) and self._is_input(part):
+                return self._input(part)
             if not isinstance(part, BoundSelect):
                 return None
             where = rewritten(part.where, in_condition)
@@ -165,6 +169,10 @@ class _Planner:
         value = Op(node.type, True, "SUBQUERY VALUE", (SessionValue(node.type, True, name),), SAME)
         self._values.append((node, value))
         return value
+
+
+def _counts_words(node: QueryOp) -> bool:
+    return any(isinstance(each.expr, AggregateOp) and each.expr.name == WORD_COUNTS for each in node.query.outputs)
 
 
 def _streamed(select: BoundSelect, by_row: bool) -> Layout:
@@ -201,7 +209,9 @@ class _Rewriter:
         if isinstance(tree, QueryOp) and tree.name in ("EXISTS", "IN", "NOT IN", "ANY") and isinstance(tree.query, BoundSelect):
             return replace(tree, args=self.tree(tree.args), query=self._select(self._tested(tree, tree.query), as_set=True))
         if isinstance(tree, Op) and isinstance(tree.operation, FullTextRelevance):
-            tree = replace(tree, operation=replace(tree.operation, index="", alone=True))
+            tree = replace(tree, operation=replace(tree.operation, index=""))
+        elif isinstance(tree, AggregateOp) and tree.name == WORD_COUNTS:
+            tree = replace(tree, operation=SUM_OF_WORD_COUNTS)
         elif isinstance(tree, Op) and isinstance(tree.operation, Near):
             return Const(tree.type, False, 1)  # it only narrows the rows for the exact test beside it
         return with_parts(tree, self.tree)
@@ -230,9 +240,8 @@ class _Rewriter:
             return None
         # One shard returns groups in the order of their keys.
         in_order = replace(select, order_by=select.order_by or select.group_by) if not select.distinct else select
-        phases = split(
-            in_order, whole_groups=local.has_whole_groups(select), ordered=not is_indifferent(select), numbers_ties=True
-        )
+        in_order = with_total_order(in_order, remote=self._context.remote)
+        phases = split(in_order, whole_groups=local.has_whole_groups(select), ordered=not is_indifferent(select))
         name = f"g{next(self._numbers)}"
         self.fragments.append(Fragment(name, name, select, tables_in(select), _route_of_rows(self._catalog, select), phases))
         outputs = [

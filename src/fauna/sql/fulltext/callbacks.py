@@ -1,15 +1,20 @@
 """SQLite callbacks for full-text indexes.
 
-ft_words(rules, column, …)                     the tokens of a row, for the index
-ft_search(rules, mode, text)                   the FTS5 expression for MATCH
-ft_rank(index, name, rules, mode, text, alone) a row's relevance within the index; alone: as if it were the only row
-a_ft_expanded(text, column, …, rules)          a text, followed by each distinct word of all rows
-ft_relevance(rules, mode, text, column, …)     the relevance of a row that is in no index
+ft_words(rules, column, …)                          the tokens of a row, for the index
+ft_search(rules, mode, text)                        the FTS5 expression for MATCH
+ft_rank(index, name, rules, mode, text, counts)     a row's relevance, by the word counts or else by those of the index
+ft_relevance(rules, mode, text, counts, column, …)  the relevance of a row that is in no index
+ft_index_counts(rules, mode, text, name)            the word counts of an index; see `relevance.counts_text`
+ft_row_counts(rules, mode, text, column, …)         the word counts of one row
+a_ft_counts(counts)                                 the sum of word counts
+a_ft_expanded(text, column, …, rules)               a text, followed by each distinct word of all rows
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
+from itertools import zip_longest
 from operator import length_hint
 from typing import Any, Final
 
@@ -28,6 +33,8 @@ def register_fulltext(connection: apsw.Connection) -> None:
     """Make the functions above known to `connection`."""
     for name, function, arguments in _FUNCTIONS:
         connection.create_scalar_function(name, _paced(connection, function), arguments, deterministic=True)
+    connection.create_scalar_function("ft_index_counts", partial(_index_counts, connection), 4)
+    connection.create_aggregate_function("a_ft_counts", _summed_counts, 1)
     connection.create_aggregate_function("a_ft_expanded", _expanded, -1)
     connection.register_fts5_function("ft_rank", _ranking(connection))
 
@@ -56,17 +63,40 @@ def _search(rules: Any, mode: Any, text: Any) -> str:
     return NOTHING if text is None else search(_text(text), rules, mode).expression
 
 
-def _relevance(rules: Any, mode: Any, text: Any, *columns: Any) -> float:
+def _relevance(rules: Any, mode: Any, text: Any, counts: Any, *columns: Any) -> float:
     from fauna.sql.fulltext.relevance import relevance_of
 
-    return 0.0 if text is None else relevance_of(columns, _text(text), rules, mode)
+    return 0.0 if text is None else relevance_of(columns, _text(text), rules, mode, counts)
+
+
+def _row_counts(rules: Any, mode: Any, text: Any, *columns: Any) -> str | None:
+    from fauna.sql.fulltext.matching import search
+    from fauna.sql.fulltext.relevance import counts_of_row
+
+    return None if text is None else counts_of_row(columns, search(_text(text), rules, mode), rules)
 
 
 _FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
     ("ft_words", _words, -1),
     ("ft_search", _search, 3),
     ("ft_relevance", _relevance, -1),
+    ("ft_row_counts", _row_counts, -1),
 )
+
+
+class _SummedCounts:
+    def __init__(self) -> None:
+        self._sums: list[int] = []
+
+    def step(self, counts: Any) -> None:
+        self._sums = list(map(sum, zip_longest(self._sums, map(int, (counts or "").split()), fillvalue=0)))
+
+    def final(self) -> str | None:
+        return " ".join(map(str, self._sums)) or None
+
+
+def _summed_counts() -> Any:
+    return _SummedCounts()
 
 
 class _Expanded:
@@ -106,20 +136,25 @@ def _text(value: Any) -> str:
     return value.decode("utf-8", "replace") if isinstance(value, bytes) else str(value)
 
 
+def _index_counts(connection: apsw.Connection, rules: Any, mode: Any, text: Any, name: Any, rows: int | None = None) -> Any:
+    from fauna.sql.fulltext.matching import search
+    from fauna.sql.fulltext.relevance import counts_text
+
+    def count(expression: str = "") -> int:
+        where, params = (f" WHERE {name} MATCH ?", (expression,)) if expression else ("", ())
+        found: Any = connection.execute(f"SELECT count(*) FROM {name}{where}", params).fetchall()
+        return int(found[0][0])
+
+    return None if text is None else counts_text(search(_text(text), rules, mode), count() if rows is None else rows, count)
+
+
 def _ranking(connection: apsw.Connection) -> Callable[..., Any]:
-    def ranked(api: Any, name: Any, rules: Any, mode: Any, text: Any, alone: Any) -> float:
-        from fauna.sql.fulltext.matching import search
-        from fauna.sql.fulltext.relevance import by_mentions, rank, weighed
+    def ranked(api: Any, name: Any, rules: Any, mode: Any, text: Any, counts: Any) -> float:
+        from fauna.sql.fulltext.relevance import rank, weighed
 
-        weights = api.aux_data
-        if weights is None:
-
-            def count(expression: str) -> int:
-                found: Any = connection.execute(f"SELECT count(*) FROM {name} WHERE {name} MATCH ?", (expression,)).fetchall()
-                return int(found[0][0])
-
-            found = search(_text(text), rules, mode)
-            weights = api.aux_data = by_mentions(found) if alone else weighed(found, api.row_count, count)
-        return rank(api, weights)
+        if api.aux_data is None:
+            counts = counts or _index_counts(connection, rules, mode, text, name, api.row_count)
+            api.aux_data = weighed(_text(text), rules, mode, counts)
+        return rank(api, api.aux_data)
 
     return ranked

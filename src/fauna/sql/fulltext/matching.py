@@ -7,8 +7,7 @@ expressions instead of sets, so that the same rows match even where the order of
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from functools import lru_cache
 from typing import Final, Literal, NamedTuple, cast
 
@@ -44,12 +43,12 @@ class Search:
 
     expression  the FTS5 expression for MATCH
     weights     the weight of each phrase, in order
-    any_of      if the search matches any of some words: those words, and how often it names each
+    is_any_word the phrases are whole words, any of which makes a row match
     """
 
     expression: str
     weights: tuple[Weight, ...]
-    any_of: Mapping[str, int] | None = None
+    is_any_word: bool = False
 
 
 class _Steps:
@@ -220,18 +219,15 @@ def search(text: str, rules: str, mode: Mode) -> Search:
         return Search(NOTHING, ())
     writer = _Writer(loaded.columns)
     expression = writer.steered(steps.rows, steps.steered) if steps.steered else writer.write(steps.rows)
-    return Search(expression, tuple(writer.weights), None if steps.steered else _any_of(steps.rows))
+    return Search(expression, tuple(writer.weights), not steps.steered and _is_any_word(steps.rows))
 
 
-def _any_of(rows: Rows) -> Counter[str] | None:
-    words: Counter[str] = Counter()
+def _is_any_word(rows: Rows) -> bool:
     left = [rows]
     while left:
         each = left.pop()
         if isinstance(each, tuple) and each[0] == "OR":
             left += each[1]
-        elif isinstance(each, Term) and not each.begins:
-            words[each.word] += 1
-        else:
-            return None
-    return words
+        elif not isinstance(each, Term) or each.begins:
+            return False
+    return True

@@ -5,8 +5,9 @@ from __future__ import annotations
 import math
 import struct
 import threading
+from collections import Counter
 from collections.abc import Callable, Sequence
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import Any, Final
 
 import apsw
@@ -19,8 +20,8 @@ OPTIONS: Final = """content='', contentless_delete=1, tokenize="ascii tokenchars
 """The FTS5 options of every index, whose input is already tokenized and separated by spaces."""
 _IN_ALL: Final = math.log10(1.0001)  # as rare as a word is that every row has
 _FLOAT: Final = struct.Struct("f")
-Count = Callable[[str], int]
-"""A function that counts the rows matching an expression."""
+Weights = Sequence[tuple[int, float, float]]
+"""The number, the weight per occurrence and the bonus for presence of each phrase that affects the relevance."""
 
 
 def rarity(rows: int, having: int) -> float:
@@ -28,25 +29,41 @@ def rarity(rows: int, having: int) -> float:
     return _IN_ALL if having >= rows or not having else math.log10(rows / having)
 
 
-def weighed(found: Search, rows: int, count: Count) -> list[tuple[int, float, float]]:
-    """Return (phrase number, weight per occurrence, bonus for presence) for each phrase that affects the relevance."""
+def counts_text(found: Search, rows: int, count: Callable[[str], int]) -> str:
+    """Return the word counts of some rows: their number, and how many have each phrase.  Those of disjoint rows add up."""
+    return " ".join(map(str, [rows, *[count(weight.alone) if weight.counts else 0 for weight in found.weights]]))
+
+
+def counts_of_row(texts: Sequence[str | None], found: Search, rules: str) -> str:
+    words = set(indexer(rules)(texts).split(" "))
+
+    def count(phrase: str) -> int:
+        _, word, wildcard = phrase.split('"')
+        return any(each.startswith(word) for each in words) if wildcard else word in words
+
+    return counts_text(found, 1, lambda phrase: int(count(phrase)))
+
+
+@lru_cache(maxsize=512)
+def weighed(text: str, rules: str, mode: Mode, counts: str | None) -> Weights:
+    """Return the weights of a search for a table's word counts.  Without them, each occurrence counts 1."""
+    rows, *having = map(int, (counts or "0").split())
     return [
-        (number, rarity(rows, count(weight.alone)) ** 2 if weight.counts else 0.0, weight.adds)
-        for number, weight in enumerate(found.weights) if weight.counts or weight.adds
+        (number, weight.counts * (rarity(rows, having[number]) ** 2 if having else 1.0), weight.adds)
+        for number, weight in enumerate(search(text, rules, mode).weights) if weight.counts or weight.adds
     ]  # fmt: skip
 
 
-def by_mentions(found: Search) -> list[tuple[int, float, float]]:
-    """Return the weights to use without statistics of other rows: each occurrence counts 1."""
-    return [(number, float(weight.counts), weight.adds) for number, weight in enumerate(found.weights)]
+def rank(api: Any, weights: Weights) -> float:
+    """Return the relevance of FTS5's current row."""
+    return _total(weights, lambda number: sum(map(len, api.phrase_locations(number))))
 
 
-def rank(api: Any, weights: Sequence[tuple[int, float, float]]) -> float:
-    """Return the relevance of FTS5's current row, in single precision like InnoDB's."""
+def _total(weights: Weights, mentions_of: Callable[[int], int]) -> float:
+    """Add up a row's relevance, in single precision like InnoDB."""
     relevance = 0.0
     for number, mention, adds in weights:
-        mentions = sum(map(len, api.phrase_locations(number)))
-        if mentions:
+        if mentions := mentions_of(number):
             relevance = _single(relevance + _single(mentions * mention) + adds)
     return relevance
 
@@ -59,7 +76,7 @@ class _Alone(threading.local):
     """An index for one row at a time. It opens on first use, because an open connection prevents configuring SQLite."""
 
     def __init__(self) -> None:
-        self.weights: list[tuple[int, float, float]] = []
+        self.weights: Weights = ()
 
     @cached_property
     def connection(self) -> apsw.Connection:
@@ -72,15 +89,16 @@ class _Alone(threading.local):
 _alone = _Alone()
 
 
-def relevance_of(texts: Sequence[str | None], text: str, rules: str, mode: Mode) -> float:
-    """Return the relevance of a row with these texts without statistics of other rows: each occurrence counts 1."""
-    found = search(text, rules, mode)
+def relevance_of(texts: Sequence[str | None], text: str, rules: str, mode: Mode, counts: str | None = None) -> float:
+    """Return the relevance of a row with these texts, which is in no index."""
+    found, weights = search(text, rules, mode), weighed(text, rules, mode, counts)
     if not found.weights:
         return 0.0
-    if found.any_of is not None:
-        return float(sum([found.any_of.get(word, 0) for word in indexer(rules)(texts).split(" ")]))
+    if found.is_any_word:
+        words = Counter(indexer(rules)(texts).split(" "))
+        return _total(weights, lambda number: words[found.weights[number].alone[1:-1]])
     run = _alone.connection.execute
-    _alone.weights = by_mentions(found)
+    _alone.weights = weights
     run("INSERT INTO i(rowid, words) VALUES (1, ?)", (indexer(rules)(texts),))
     try:
         rows = run("SELECT found(i) FROM i WHERE i MATCH ?", (found.expression,)).fetchall()

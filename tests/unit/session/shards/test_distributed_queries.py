@@ -234,3 +234,24 @@ def test_equal_by_sql_means_one_slot(session: Session, table: Table) -> None:
         unequal_slots += len({slots[a.name](row) for row in rows(session, f"SELECT {a.name} FROM t")}) > 1
     assert compared > 100, "values that are stored differently and are equal were among them"
     assert unequal_slots > 50
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        "SELECT id FROM user WHERE id <= 120 ORDER BY city_id",
+        "SELECT id FROM user WHERE id <= 120 ORDER BY city_id DESC",
+        "SELECT id FROM orders WHERE id <= 120 ORDER BY day DESC",
+        "SELECT order_id, n FROM line WHERE order_id <= 60 ORDER BY amount",
+        "SELECT id, n FROM orders JOIN line ON order_id = id WHERE id <= 60 ORDER BY day",
+        "SELECT user_id FROM orders WHERE user_id <= 120 GROUP BY user_id ORDER BY COUNT(*)",
+        "SELECT DISTINCT day, user_id FROM orders WHERE user_id <= 120 ORDER BY day",
+    ],
+)
+def test_pages_that_sort_by_equal_values_have_each_row_once(shops: Shops, query: str) -> None:
+    paged = [row for start in range(0, 120, 7) for row in rows(shops.four, f"{query} LIMIT {start}, 7")]
+    assert len(set(paged)) == 120 and paged == rows(shops.four, f"{query} LIMIT 120")
+
+
+def test_the_first_of_equal_values_is_the_oldest_row(shops: Shops) -> None:
+    assert rows(shops.four, "SELECT id FROM orders ORDER BY day LIMIT 3") == [(1,), (2,), (3,)]

@@ -9,17 +9,19 @@ from fauna.ir.operations import FullTextRelevance, Near
 
 
 def searched(operation: FullTextRelevance, operands: Sequence[str]) -> str:
-    """Write MATCH … AGAINST. The operands are the search text, the rowid and the row's texts."""
-    text, rowid, *texts = operands
-    index, rules = operation.index, sqlite_literal(operation.words)
+    """Write MATCH … AGAINST. The operands are the search text, the rowid, the word counts and the row's texts."""
+    text, rowid, counts, *texts = operands
+    index, rules, mode = operation.index, sqlite_literal(operation.words), operation.mode
+    search = f"{rules}, '{mode}', {text}"
+    if operation.counts:
+        return f"(SELECT ft_index_counts({search}, '{index}'))" if index else f"ft_row_counts({search}, {', '.join(texts)})"
     if not index:
-        relevance = f"ft_relevance({rules}, '{operation.mode}', {text}, {', '.join(texts)})"
+        relevance = f"ft_relevance({search}, {counts}, {', '.join(texts)})"
         return f"({relevance} <> 0)" if operation.tests else relevance
-    mode = operation.mode
-    matching = f"FROM {index} WHERE {index} MATCH ft_search({rules}, '{mode}', {text})"
+    matching = f"FROM {index} WHERE {index} MATCH ft_search({search})"
     if operation.tests:
         return f"({rowid} IN (SELECT rowid {matching}) AND {rowid} IS NOT NULL)"  # false for the NULL row of an outer join
-    rank = f"ft_rank({index}, '{index}', {rules}, '{mode}', {text}, {int(operation.alone)})"
+    rank = f"ft_rank({index}, '{index}', {search}, {counts})"
     # All rows are ranked at once, the first time that one is asked for.
     rows = f"WITH ranked(d, r) AS MATERIALIZED (SELECT rowid, {rank} {matching}) SELECT r FROM ranked WHERE d = {rowid}"
     return f"coalesce(({rows}), 0.0)"

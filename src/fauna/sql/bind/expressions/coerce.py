@@ -554,8 +554,10 @@ def to_time(node: Typed, scale: int | None = None) -> Typed:
 
 def to_boolean(node: Typed) -> Typed:
     """Convert to a truth value that SQLite's WHERE, AND, OR and NOT treat as MySQL would."""
-    if isinstance(node, Op) and isinstance(node.operation, FullTextRelevance):
-        return replace(node, type=BOOL_TYPE, operation=replace(node.operation, tests=True))
+    if isinstance(node, Op) and isinstance(node.operation, FullTextRelevance) and not node.operation.tests:
+        against, rowid, counts, *texts = node.args
+        operands = (against, rowid, Const(BOOL_TYPE, True, None), *texts)
+        return replace(node, type=BOOL_TYPE, args=operands, operation=replace(node.operation, tests=True, unused_counts=counts))
     if node.type is BOOL_TYPE:
         return node
     if is_hex(node):

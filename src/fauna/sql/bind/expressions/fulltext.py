@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Final
+from typing import Final, cast
 
 from fauna.catalog.schema import Index, Table
 from fauna.errors import error, unsupported
@@ -17,10 +17,11 @@ from fauna.ir.expressions import (
     OrderKey,
     OutputColumn,
     QueryOp,
+    TableSource,
     Typed,
     conjuncts,
 )
-from fauna.ir.operations import FullTextRelevance, LibraryAggregate, OneValue
+from fauna.ir.operations import SUM_OF_WORD_COUNTS, WORD_COUNTS, Extreme, FullTextRelevance, LibraryAggregate, OneValue
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.expressions.coerce import to_text
@@ -31,6 +32,7 @@ from fauna.sqltypes import BIGINT_TYPE, CHARS, DOUBLE_TYPE
 
 _SEARCH_WITHOUT_KEY: Final = frozenset({"MyISAM", "Aria", "MEMORY"})
 """Engines whose tables a search IN BOOLEAN MODE reads row by row, as it does a derived table that is not merged."""
+_NO_COUNTS: Final[Typed] = Const(BIGINT_TYPE, True, None)
 _MODES: Final = {
     "": "NATURAL", "IN NATURAL LANGUAGE MODE": "NATURAL", "IN BOOLEAN MODE": "BOOLEAN",
     "WITH QUERY EXPANSION": "EXPANSION", "IN NATURAL LANGUAGE MODE WITH QUERY EXPANSION": "EXPANSION",
@@ -51,13 +53,35 @@ def match(binder: Binder, node: ast.Match) -> Typed:
         mode, against = "NATURAL", _expanded(binder, node, table, index, against)
     is_unwritten = columns[0].unwritten  # a policy tests a new or an earlier row, which the index does not have
     physical = "" if binder.context.remote or is_unwritten else index.physical
-    alone = binder.context.catalog.slots.shards > 1 or not physical
     rowid: Typed = Const(BIGINT_TYPE, True, None)
     if not is_unwritten:
         rowid = ColumnRef(BIGINT_TYPE, True, columns[0].source, number, number, outer=columns[0].outer)
     by_name = {origin.name.lower(): column for origin, column in zip(origins, columns, strict=True)}
     texts = [by_name[part.column.lower()] for part in index.parts]
-    return Op(DOUBLE_TYPE, False, "MATCH", (against, rowid, *texts), FullTextRelevance(physical, index.words, mode, alone))
+    operation, counts = FullTextRelevance(physical, index.words, mode), _NO_COUNTS
+    context = binder.context
+    if (context.remote or context.catalog.slots.shards > 1) and index.physical and not is_unwritten:
+        if (index.physical, mode, against) not in context.word_counts:
+            context.word_counts[index.physical, mode, against] = _word_counts(
+                context.new_alias(), table, index, operation, against
+            )
+        counts = context.word_counts[index.physical, mode, against]
+    return Op(DOUBLE_TYPE, False, "MATCH", (against, rowid, counts, *texts), operation)
+
+
+def _word_counts(alias: str, table: Table, index: Index, operation: FullTextRelevance, against: Typed) -> Typed:
+    """Return a subquery for the word counts of a table that no single index covers.
+
+    An index gives the same counts for each of its rows, so MAX picks them, and `distribute` adds up those of the shards."""
+    columns = [table.by_name[part.column.lower()] for part in index.parts]
+    texts = [ColumnRef(each.sql_type, True, alias, each.physical, each.name, table.name, table, each) for each in columns]
+    operands = (against, _NO_COUNTS, _NO_COUNTS, *texts)
+    counts = Op(against.type, True, "MATCH", operands, replace(operation, counts=True))
+    total = AggregateOp(
+        against.type, True, WORD_COUNTS, (counts,), Extreme(greatest=True) if operation.index else SUM_OF_WORD_COUNTS
+    )
+    query = BoundSelect((OutputColumn("", "k1", total),), TableSource(table, alias, table.name), aggregate=True)
+    return QueryOp(against.type, True, "SUBQUERY", (), OneValue(), query)
 
 
 def _columns(binder: Binder, node: ast.Match) -> list[ColumnRef]:
@@ -96,8 +120,8 @@ def _without_key(binder: Binder, node: ast.Match, columns: list[ColumnRef], orig
         raise error("FT_MATCHING_KEY_NOT_FOUND")
     must_not_have("MATCH", columns)
     rules = Rules(columns[0].type.collation, columns=len(columns))
-    operands = (_against(binder, node, rules), Const(BIGINT_TYPE, True, None), *columns)
-    return Op(DOUBLE_TYPE, False, "MATCH", operands, FullTextRelevance("", rules.dump(), "BOOLEAN", alone=True))
+    operands = (_against(binder, node, rules), Const(BIGINT_TYPE, True, None), _NO_COUNTS, *columns)
+    return Op(DOUBLE_TYPE, False, "MATCH", operands, FullTextRelevance("", rules.dump(), "BOOLEAN"))
 
 
 def _expanded(binder: Binder, node: ast.Match, table: Table, index: Index, against: Typed) -> Typed:
@@ -128,6 +152,8 @@ def most_relevant_first(select: BoundSelect) -> BoundSelect:
         return select
     for term in conjuncts(select.where):
         if isinstance(term, Op) and isinstance(term.operation, FullTextRelevance) and term.operation.tests:
-            relevance = replace(term, type=DOUBLE_TYPE, operation=replace(term.operation, tests=False))
+            operands = (*term.args[:2], cast(Typed, term.operation.unused_counts), *term.args[3:])
+            operation = replace(term.operation, tests=False, unused_counts=None)
+            relevance = replace(term, type=DOUBLE_TYPE, args=operands, operation=operation)
             return replace(select, order_by=(OrderKey(relevance, descending=True),))
     return select
