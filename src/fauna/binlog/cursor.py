@@ -46,7 +46,7 @@ class Cursor:
 
     def packed(self) -> int:
         """Read a length-encoded integer."""
-        first = self.number(1)
+        first = self.take(1)[0]
         return self.number(_PACKED_SIZES[first]) if first in _PACKED_SIZES else first
 
     def string(self) -> bytes:

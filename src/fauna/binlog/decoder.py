@@ -15,6 +15,7 @@ from fauna.binlog.events import Annotation, Begin, Commit, Event, Heartbeat, Ope
 from fauna.binlog.gtid import Gtid
 from fauna.binlog.query import read_query
 from fauna.binlog.table_map import TableMap, read_table_map
+from fauna.bounded_cache import BoundedCache
 
 HEADER: Final = struct.Struct("<IBII4xH")  # time, type, server id, size, flags
 _THREAD_SPECIFIC: Final = 4
@@ -42,6 +43,7 @@ _REFUSED: Final = {
 }
 _STANDALONE, _PREPARED_XA = 1, 64
 _END_OF_STATEMENT, _NO_FOREIGN_KEY_CHECKS, _CASCADES_LOGGED = 1, 2, 16
+_MAPS_MAX: Final = 256
 _COMPRESSION_FIELD, _ZSTD = 2, b"\0"
 
 
@@ -52,7 +54,8 @@ class Decoder:
         self._annotated = annotated
         self._is_mariadb = is_mariadb
         self._has_checksums = False
-        self._tables: dict[int, TableMap] = {}  # those of the current statement
+        self._tables: dict[bytes, TableMap] = {}  # those of the current statement
+        self._maps: BoundedCache[bytes, TableMap] = BoundedCache(_MAPS_MAX)
 
     def decode(self, data: bytes) -> Iterator[Event]:
         """Yield what one event holds: nothing, one event, or the events of a compressed transaction."""
@@ -88,7 +91,7 @@ class Decoder:
         if code in _ROWS:
             return self._rows(body, *_ROWS[code])
         if code == _TABLE_MAP:
-            self._tables[int.from_bytes(body[:6], "little")] = read_table_map(Cursor(body, 8), self._is_mariadb)
+            self._tables[body[:6]] = self._table_map(body[8:])
             return None
         if code == _XID:
             return Commit()
@@ -112,9 +115,12 @@ class Decoder:
             return None
         raise BinlogError(_REFUSED.get(code, f"the binlog event type {code} is not supported"))
 
+    def _table_map(self, body: bytes) -> TableMap:
+        return self._maps.get(body) or self._maps.put(body, read_table_map(Cursor(body), self._is_mariadb))
+
     def _rows(self, body: bytes, operation: Operation, has_extra: bool, is_compressed: bool) -> Rows | None:
-        cursor = Cursor(body)
-        table, flags = self._tables.get(cursor.number(6)), cursor.number(2)
+        cursor = Cursor(body, 8)
+        table, flags = self._tables.get(body[:6]), body[6] | body[7] << 8
         if has_extra:
             cursor.take(cursor.number(2) - 2)
         count = cursor.packed()

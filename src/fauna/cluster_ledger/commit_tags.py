@@ -2,21 +2,31 @@
 
 from __future__ import annotations
 
-from typing import Final
+import json
+from collections.abc import Sequence
+from typing import Final, NamedTuple
 
 from fauna.cluster_ledger.store import Store
 
 KEPT: Final = 100_000
 
 
-def record(store: Store, time_us: int, tag: str, *, has_rows: bool) -> None:
-    """Add the open transaction. One without a tag is added too, so that the oldest entry shows how far the entries reach.
+class Entry(NamedTuple):
+    """A transaction. One without a tag has an entry too, so that the oldest entry shows how far the entries reach.
 
     has_rows  it has changed a table, so it is its session's last commit even if it gets no block"""
-    number = store.write(
-        "INSERT INTO fauna_commit_tags (time_us, tag, has_rows) VALUES (?1, ?2, ?3)", time_us, tag, int(has_rows)
-    )
-    store.write("DELETE FROM fauna_commit_tags WHERE number = ?1", number - KEPT)
+
+    time_us: int
+    tag: str
+    has_rows: bool
+
+
+def record(store: Store, entries: Sequence[Entry]) -> None:
+    """Add entries in the open transaction, and delete the oldest."""
+    if entries:
+        rows = "SELECT value ->> 0, value ->> 1, value ->> 2 FROM json_each(?1) ORDER BY key"
+        store.write(f"INSERT INTO fauna_commit_tags (time_us, tag, has_rows) {rows}", json.dumps(entries))
+        store.write(f"DELETE FROM fauna_commit_tags WHERE number <= (SELECT max(number) FROM fauna_commit_tags) - {KEPT}")
 
 
 def find(store: Store, since_us: int, first: str, last: str) -> tuple[str, str | None] | None:

@@ -34,6 +34,7 @@ from fauna.txn.retention import Pruner
 log = logging.getLogger("fauna.ledger")
 _RETRY_S, _FAILED_S = 0.25, 5.0
 _SYNC_S: Final = 10.0
+_GATHER_S: Final = 0.01  # waking up for each transaction would cost more than sealing it
 
 
 def _follow(node: Node, store: Store) -> None:
@@ -42,11 +43,11 @@ def _follow(node: Node, store: Store) -> None:
     node.reader = reader = reader_of(store)
     pruner = Pruner(store.retention, Settings().retention_interval, lambda: bool(store.shard.height))
     with closing(pruner), closing(reader), closing(connect()) as link:
-        for event in events(link, reader.position, True, annotated=True):
+        for event in events(link, reader.position, True, annotated=True, pause_s=_GATHER_S):
             if isinstance(event, Heartbeat) and not reader.has_pending:
                 node.behind_us, node.problem = time.time_ns() // 1000, ""
             for window in reader.read(event):
-                with window.file:
+                with closing(window):
                     must_have_room()
                     sealer.seal(window)
                 node.problem = ""

@@ -76,7 +76,7 @@ def seal_applied(store: Store, events: Iterable[Event], handover: Handover) -> d
     with closing(reader_of(store)) as reader:
         replay = _Replay(reader, end)
         for window in replay.windows(events):
-            with window.file:
+            with closing(window):
                 applied = [each for each in window.groups if any(low < each.number <= high for low, high in handover.applied)]
                 if state.done and not (window.ended_by and applied == window.groups):  # the copy was made inside this window
                     raise CannotFollow(_LATER)
@@ -102,7 +102,7 @@ def _hand_over(store: Store, handover: Handover, prepared: dict[bytes, CommitSta
     value = json.dumps([handover.new_position, {gtrid.hex(): stamp for gtrid, stamp in prepared.items()}])
     store.write("INSERT OR REPLACE INTO fauna_meta (key, value) VALUES (?1, ?2)", _KEY, value)
     store.write("DELETE FROM fauna_overwritten")  # it names nodes of the old group
-    store.commit(CommitStamp())
+    store.commit()
     store.shard.sync()
 
 

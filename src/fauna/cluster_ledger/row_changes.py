@@ -134,7 +134,7 @@ class RowChanges:
     def _note_overwritten(self, form: LedgerTable, row: Row, node: str) -> None:
         if form.name not in self._state.effects:
             values = node, f"{form.table.schema}.{form.table.name}", form.key_text(row), self.time_us
-            latest = self._store.write("INSERT INTO fauna_overwritten VALUES (?1, ?2, ?3, ?4)", *values)
+            [(latest,)] = self._store.write("INSERT INTO fauna_overwritten VALUES (?1, ?2, ?3, ?4) RETURNING rowid", *values)
             self._store.write("DELETE FROM fauna_overwritten WHERE rowid <= ?1", latest - _OVERWRITTEN_MAX)
 
     # ── foreign keys ──

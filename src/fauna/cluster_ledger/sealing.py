@@ -1,4 +1,4 @@
-"""The sealing of a window: each of its transactions becomes one block."""
+"""The sealing of a window: each of its transactions becomes one block, and one commit stores them all."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from fauna.cluster_ledger.logged_ddl import ALTERED, combined, effects_of
 from fauna.cluster_ledger.row_changes import RowChanges
 from fauna.cluster_ledger.store import ALL_TABLES, Store
 
+_COMMIT_BYTES: Final = 4 << 20  # a larger window takes several commits, which bounds the WAL
 _INCOMPLETE: Final = "the transaction also changed a table that has no history or was being copied to it"
 _NO_COMMON_TIME: Final = (
     "a transaction has no common commit time on its shards, because the nodes' clocks or releases differ or it overlapped DDL"
@@ -29,6 +30,8 @@ class WindowSealer:
     def __init__(self, store: Store, node: str) -> None:
         self._store, self._state = store, store.state
         self._rows = RowChanges(store, node)
+        self._tags: list[commit_tags.Entry] = []  # of the transactions since the last commit
+        self._bytes = 0  # their size in the window
 
     def seal(self, window: Window) -> None:
         store, state, groups = self._store, self._state, window.groups
@@ -44,11 +47,19 @@ class WindowSealer:
             if is_moving and (has_message or not stamp.user):
                 stamp = stamp._replace(user=RESHARDING)
             state.done += 1
-            store.commit(stamp if store.shard.height else CommitStamp(time_us))
+            store.seal(stamp if store.shard.file.height else CommitStamp(time_us))
+            self._bytes += group.size
+            if has_message or self._bytes > _COMMIT_BYTES:  # a message may define tables
+                self._commit()
         state.position, state.done, state.closed_us = str(window.position), 0, max(state.closed_us, window.closed_us)
         state.floor_us = max(state.closed_us, ordered[-1][1] if ordered else state.floor_us)
-        store.commit(CommitStamp())
+        self._commit()
         store.publish()
+
+    def _commit(self) -> None:
+        commit_tags.record(self._store, self._tags)
+        self._tags, self._bytes = [], 0
+        self._store.commit()
 
     def _apply(self, items: Iterable[Rows | Query | bytes], stamp: CommitStamp) -> bool:
         """Apply a transaction, and return whether it has a message of a query node."""
@@ -67,7 +78,7 @@ class WindowSealer:
         if parts:
             has_rows = has_rows or bool(self._state.effects)  # DDL such as TRUNCATE PARTITION has no block of its own
             self._take_message(message_in(parts))
-        commit_tags.record(self._store, stamp.time_us, stamp.tag if has_rows or parts else "", has_rows=has_rows)
+        self._tags.append(commit_tags.Entry(stamp.time_us, stamp.tag if has_rows or parts else "", has_rows))
         return bool(parts)
 
     def _is_of_user_table(self, event: Rows) -> bool:

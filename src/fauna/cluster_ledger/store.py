@@ -19,7 +19,7 @@ from fauna.execute.engine import Engine, open_directory, shard_opener
 from fauna.plan.context import StatementContext, this_thread
 from fauna.settings import Settings
 from fauna.shard.identity import identify
-from fauna.shard.shard import ExclusiveTransaction, Params, Statements, locked
+from fauna.shard.shard import ExclusiveTransaction, Params, locked
 from fauna.shard.stamp import Stamp
 from fauna.txn.retention import Retention
 
@@ -39,7 +39,7 @@ _CREATE: Final = (
 
 @dataclass
 class State:
-    """The state that is stored with each block. Tables are named by their physical names, or by `tables.key_of`.
+    """The state that is stored with each commit. Tables are named by their physical names, or by `tables.key_of`.
 
     start, position  the GTID positions of the chain's start and of the last sealed window's end
     closed_us        every commit up to this time is sealed; `floor_us` is also above all blocks up to `position`
@@ -90,7 +90,7 @@ class Store:
             if shard.height:
                 self.catalog = store.load(self.query(store.LOAD_META)[0], self.query(store.LOAD_ENTRIES))
             self.define([(each, ()) for each in _CREATE])
-            self.commit(CommitStamp())
+            self.commit()
             self.publish()
             self.retention = Retention(lambda: [shard], lambda: self.committed[1], clock)
             self._opened = opened.pop_all()
@@ -118,29 +118,33 @@ class Store:
 
     # ── the open transaction, which begins on first use ──
 
-    @property
-    def _writer(self) -> Statements:
+    def _begin(self) -> ExclusiveTransaction:
         if self._branch is None:
             this_thread.context = StatementContext(strict=False, foreign_key_checks=False)
             self._branch = locked(self.shard, is_durable=False)
-        return self._branch.statements
+        return self._branch
 
     def read(self, sql: str, *params: Any) -> list[Any]:
-        return list(self._writer.lookup(sql, params))
+        if self._branch is None:
+            self._begin()
+        return self.shard.file.run_unguarded(sql, params)
 
-    def write(self, sql: str, *params: Any) -> int:
-        """Run a statement, and return the rowid of the row that it has inserted."""
-        return self._writer.write(sql, params).last_rowid
+    write = read
 
     def define(self, script: Iterable[tuple[str, Params]]) -> None:
-        self._writer.execute_ddl(list(script), ())
+        """Run DDL. `commit` must follow the next `seal`: the sealer reads definitions from the committed file."""
+        self._begin().statements.execute_ddl(list(script), ())
 
-    def commit(self, stamp: CommitStamp) -> None:
-        """Commit without waiting for the disk."""
+    def seal(self, stamp: CommitStamp) -> None:
+        """Make the changes since the last call a block."""
+        self._begin()
+        self.shard.file.seal(Stamp(stamp.time_us, stamp.user, stamp.gtrid, stamp.shards))
+
+    def commit(self) -> None:
+        """Commit the sealed blocks with the state, without waiting for the disk."""
         self.write("UPDATE fauna_meta SET value = ?1 WHERE key = 'ledger'", self.state.to_json())
-        branch, self._branch = self._branch, None
-        assert branch is not None
-        branch.commit(Stamp(stamp.time_us, stamp.user, stamp.gtrid, stamp.shards))
+        branch, self._branch = self._begin(), None
+        branch.commit(Stamp(0, ""))
 
     # ── gaps ──
 

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import select
 import socket
-from typing import Any
+from typing import Any, Final
 
 import pymysql.connections  # type: ignore[import-untyped]
 
+_PART_BYTES: Final = 0xFFFFFF  # a packet of this size is continued
+
 
 class MysqlConnection(pymysql.connections.Connection):  # type: ignore[misc]
+    _next_seq_id: int
     send_command = pymysql.connections.Connection._execute_command
     read_packet = pymysql.connections.Connection._read_packet
     drop = pymysql.connections.Connection._force_close
@@ -38,6 +41,24 @@ class MysqlConnection(pymysql.connections.Connection):  # type: ignore[misc]
     def set_timeout(self, seconds: float) -> None:
         """Limit each later read and write."""
         self._read_timeout = self._write_timeout = seconds
+
+    def buffered_payloads(self) -> list[bytes]:
+        """Wait for input, and take the whole packets at its start that begin with a zero byte, without that byte.
+
+        `read_packet` must read any other packet, and reports a failure of the connection."""
+        found, at = [], 0
+        try:
+            data = self._rfile.peek(1)
+        except OSError:
+            return []
+        while at + 4 < len(data) and not data[at + 4]:
+            size = int.from_bytes(data[at : at + 3], "little")
+            if not 0 < size <= min(len(data) - at - 4, _PART_BYTES - 1) or data[at + 3] != self._next_seq_id:
+                break
+            found.append(data[at + 5 : at + 4 + size])
+            at, self._next_seq_id = at + 4 + size, (data[at + 3] + 1) % 256
+        self._rfile.read(at)
+        return found
 
     def result_of(self, packet: Any) -> Any:
         """Return the result of an OK packet, or of a LOAD DATA LOCAL after sending the file that the packet requests."""

@@ -199,12 +199,16 @@ class ServerLink:
     def _set_results(self, charset: str) -> None:
         next(self._packets(COMMAND.COM_QUERY, f"SET character_set_results = {charset}".encode()))
 
-    def replies(self, command: int, payload: bytes) -> Iterator[bytes]:
-        """Send a command whose replies never end, such as a binlog request, and yield them without their status byte."""
+    def replies(self, command: int, payload: bytes) -> Iterator[list[bytes]]:
+        """Send a command whose replies never end, such as a binlog request, and yield them without their status byte.
+
+        Each list has those that have arrived together."""
         for packet in self._packets(command, payload):
             if packet.is_eof_packet():
                 raise OperationalError(_SERVER_LOST, "the server has ended the stream", "08S01")
-            yield packet.get_all_data()[1:]
+            yield [packet.get_all_data()[1:]]
+            while self._connection is not None and (found := self._connection.buffered_payloads()):
+                yield found
 
     def _packets(self, command: int, payload: bytes) -> Iterator[Any]:
         connection = self._connection

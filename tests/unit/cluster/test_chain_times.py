@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 from random import Random
 
 import pytest
@@ -14,6 +14,7 @@ from fauna.cluster.chain.stamp import CommitStamp, stamps_in
 from fauna.cluster.chain.supervisor import purge_limit_s
 from fauna.cluster.chain.windows import Group, Window
 from fauna.cluster.mariadb.settings import binlog_expiry_s
+from fauna.cluster_ledger.store import Store
 
 
 def test_a_stamp_counts_only_at_the_start_of_a_statement():
@@ -39,7 +40,7 @@ def test_a_transaction_on_several_shards_overtakes_only_what_committed_under_its
 def test_a_restore_accepts_a_branch_whose_stamp_precedes_the_backup(tmp_path, inherited, at_us, is_refused):
     window = Window(tmp_path)
     window.groups.append(Group(2, 0, stamp=CommitStamp(100), is_partial=True, completes=b"g"))
-    with window.file, pytest.raises(BackupError) if is_refused else nullcontext():
+    with pytest.raises(BackupError) if is_refused else nullcontext():
         Moment(at_us, "0-1-1", "", inherited)._take(window)
 
 
@@ -47,3 +48,35 @@ def test_binlogs_wait_for_the_ledger_unless_the_disk_fills(tmp_path):
     assert [purge_limit_s(5000, us, free) for us, free in ((9e9, 1e10), (1e9, 1e10), (1e9, 1e8))] == [5000, 940, 5000]
     (tmp_path / "cnf").write_text("[mariadb]\nexpire_logs_days = 0.5\n")
     assert (binlog_expiry_s(tmp_path / "cnf"), binlog_expiry_s(tmp_path / "none")) == (43_200, 864_000)
+
+
+def test_a_window_keeps_its_items_in_order_when_it_outgrows_memory(tmp_path):
+    with closing(Window(tmp_path)) as window:
+        for item, size in ((b"a", 1), (b"b", 1), (b"c", 1 << 30), (b"d", 1)):
+            window.add(item, size)
+        window.cut_back(3)
+        window.add(b"e", 1)
+        assert [b"".join(window.items(Group(0, *ends))) for ends in ((0, 4), (1, 3), (3, 4), (0, 1))] == [
+            b"abce",
+            b"bc",
+            b"e",
+            b"a",
+        ]
+        window.cut_back(1)
+        window.add(b"f", 1)
+        assert [*window.items(Group(0, 0, window.count))] == [b"a", b"f"]
+
+
+def test_blocks_are_the_same_however_many_share_a_commit(tmp_path):
+    def head(name, commits):
+        with closing(Store(tmp_path / name, "0" * 32, 0, "0-1-1")) as store:
+            store.define([("CREATE TABLE t1 (c1 INTEGER PRIMARY KEY, c2 BLOB)", ())])
+            for time_us, size in enumerate([0, 5, 5, 3 << 20, 7, 7, 9], 1):
+                store.write("INSERT INTO t1 VALUES (1, ?1) ON CONFLICT DO UPDATE SET c2 = ?1", bytes(size))
+                store.seal(CommitStamp(time_us, "a@h", *(("g", (0, 1)) if time_us == 6 else ())))
+                if time_us in commits:
+                    store.commit()
+            with store.shard.chain.reading() as blocks:
+                return store.shard.height, blocks.head()
+
+    assert head("each", range(8)) == head("few", (1, 7)) and head("each again", range(8))[0] == 6

@@ -84,7 +84,7 @@ class Moment:
         """Return the ranges to apply: each begins after one position and ends with another. Raise BackupError."""
         with closing(WindowReader(Position.parse(self._start), scratch)) as reader:
             for window in (window for event in events_after(files, self._start) for window in reader.read(event)):
-                with window.file:
+                with closing(window):
                     self._take(window)
                 if window.closed_us >= self._at_us:
                     return self._ranges(window.position)

@@ -1,4 +1,4 @@
-"""Windows: the transactions between two ticks, which wait in a temporary file until they can be sealed.
+"""Windows: the transactions between two ticks, which wait in memory, or in a temporary file, until they can be sealed.
 
 A tick keeps its row locked until a replica has acknowledged it. The next tick therefore proves that no failover can undo it.
 """
@@ -8,10 +8,11 @@ from __future__ import annotations
 import pickle
 import tempfile
 import time
+from array import array
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Final
+from typing import IO, Any, Final
 
 from fauna.binlog.cursor import BinlogError
 from fauna.binlog.events import Annotation, Begin, Commit, Event, Rows
@@ -26,15 +27,19 @@ from fauna.cluster.chain.schema import SKEW_US_MAX
 from fauna.cluster.chain.stamp import CommitStamp, stamps_in
 
 _IN_MEMORY_BYTES: Final = 4 << 20
+_ITEM_BYTES: Final = 256  # the memory of an item besides its data
 _GROUPS_MAX: Final = 50_000  # then a heartbeat ends the window, because the primary's ledger does not tick
 _UNSTAMPED_US: Final = 30_000_000  # how far apart the commits of one transaction's shards may be
 _READ: Final = frozenset({"chain_clock", "chain_messages", "pulse", "redo", "decisions"})
 
+Item = Rows | Query | bytes
+
 
 @dataclass(slots=True)
 class Group:
-    """A transaction or a DDL statement, with the offsets of its items in the window's file.
+    """A transaction or a DDL statement, with the range of its items in the window.
 
+    size        about how many bytes these have
     is_partial  it is one shard's part of a transaction, whether or not its stamp says so
     completes   the gtrid of the prepared branch that it commits, if any
     """
@@ -42,6 +47,7 @@ class Group:
     number: int
     start: int
     end: int = 0
+    size: int = 0
     stamp: CommitStamp = field(default_factory=CommitStamp)
     is_partial: bool = False
     completes: bytes = b""
@@ -68,12 +74,40 @@ class Window:
         self.pulses: list[tuple[int, Position]] = []
         self.prepared: set[bytes] = set()
         self.position, self.closed_us, self.ended_by = Position(), 0, ""
-        self.file = tempfile.SpooledTemporaryFile(_IN_MEMORY_BYTES, dir=str(directory))
+        self._directory = directory
+        self._items: list[Item] = []
+        self._bytes = 0
+        self._file: IO[bytes] | None = None  # has the items that follow, once they are too large
+        self._offsets = array("q")
 
-    def items(self, group: Group) -> Iterator[Rows | Query | bytes]:
-        self.file.seek(group.start)
-        while self.file.tell() < group.end:
-            yield pickle.load(self.file)  # from this process's own unnamed file
+    def close(self) -> None:
+        self._items.clear()
+        if self._file is not None:
+            self._file.close()
+
+    @property
+    def count(self) -> int:
+        return len(self._items) + len(self._offsets)
+
+    def add(self, item: Item, size: int) -> None:
+        self._bytes += size
+        if self._bytes <= _IN_MEMORY_BYTES:
+            self._items.append(item)
+            return
+        file = self._file = self._file or tempfile.TemporaryFile(dir=self._directory)
+        self._offsets.append(file.tell())
+        pickle.dump(item, file)
+
+    def cut_back(self, count: int) -> None:
+        del self._offsets[max(count - len(self._items), 0) :]
+        del self._items[count:]
+
+    def items(self, group: Group) -> Iterator[Item]:
+        yield from self._items[group.start : group.end]
+        for place in range(max(group.start - len(self._items), 0), group.end - len(self._items)):
+            assert self._file is not None
+            self._file.seek(self._offsets[place])
+            yield pickle.load(self._file)  # from this process's own unnamed file
 
 
 class WindowReader:
@@ -103,19 +137,19 @@ class WindowReader:
 
     def close(self) -> None:
         for window in (self._open, *self._ended):
-            window.file.close()
+            window.close()
 
     def read(self, event: Event) -> list[Window]:
         """Take the next event, and return the windows that can be sealed now."""
-        if isinstance(event, Begin):
-            if event.is_xa:
-                raise BinlogError("the binlog has an XA transaction that bypassed the query nodes")
-            self._begin, self._group = event, Group(event.gtid.number, self._open.file.tell())
-            self._internal, self._savepoints = [], {}
+        if isinstance(event, Rows):
+            self._take_rows(event)
         elif isinstance(event, Annotation):
             self._take_stamps(event.text)
-        elif isinstance(event, Rows):
-            self._take_rows(event)
+        elif isinstance(event, Begin):
+            if event.is_xa:
+                raise BinlogError("the binlog has an XA transaction that bypassed the query nodes")
+            self._begin, self._group = event, Group(event.gtid.number, self._open.count)
+            self._internal, self._savepoints = [], {}
         elif isinstance(event, Commit) or isinstance(event, Query) and self._take_query(event):
             return self._end_group()
         return []
@@ -131,8 +165,12 @@ class WindowReader:
             if not each.stamp.gtrid and each.stamp.time_us > now_us + SKEW_US_MAX > SKEW_US_MAX:
                 each.stamp = each.stamp._replace(time_us=now_us)
 
+    def _add(self, item: Item, size: int) -> None:
+        self._group.size += size + _ITEM_BYTES
+        self._open.add(item, size + _ITEM_BYTES)
+
     def _take_stamps(self, statement: bytes) -> None:
-        for stamp in stamps_in(statement):
+        for stamp in stamps_in(statement) if statement.startswith((b"/*", b"SAVEPOINT")) else ():
             if stamp.gtrid or not self._group.stamp.gtrid:
                 self._group.stamp = stamp
 
@@ -140,7 +178,7 @@ class WindowReader:
         table = event.table
         if table.database != SHARED:
             if not is_reserved(table.database) or (table.database, table.name) == ("fauna", "audit"):
-                pickle.dump(event, self._open.file)
+                self._add(event, len(event.images))
         elif table.name in _READ:
             decoder = self._decoders.get(table) or self._decoders.put(table, RowDecoder(table, None))
             rows = list(decoder.images(event))
@@ -153,24 +191,24 @@ class WindowReader:
                     )
                 )
                 if (table.name, event.operation) == ("chain_messages", "INSERT"):
-                    pickle.dump(row[1], self._open.file)
+                    self._add(row[1], len(row[1]))
 
     def _take_query(self, query: Query) -> bool:
         """Return whether the statement ends its group."""
-        text, file = query.text, self._open.file
+        text, window = query.text, self._open
         if text.startswith(b"SAVEPOINT "):
             self._take_stamps(text)
-            self._savepoints[text.removeprefix(b"SAVEPOINT ").strip(b'`"').lower()] = file.tell()
+            self._savepoints[text.removeprefix(b"SAVEPOINT ").strip(b'`"').lower()] = window.count
         elif text.startswith(b"ROLLBACK"):
-            file.seek(self._savepoints.get(text.removeprefix(b"ROLLBACK TO ").strip(b'`"').lower(), self._group.start))
+            window.cut_back(self._savepoints.get(text.removeprefix(b"ROLLBACK TO ").strip(b'`"').lower(), self._group.start))
         elif text not in (b"BEGIN", b"COMMIT"):
-            pickle.dump(query, file)
+            self._add(query, len(text))
         return text in (b"COMMIT", b"ROLLBACK") or self._begin is not None and self._begin.standalone
 
     def _end_group(self) -> list[Window]:
         assert self._begin is not None
         group, window, ready = self._group, self._open, []
-        group.before, group.after, group.end = self.position, self.position.after(self._begin.gtid), window.file.tell()
+        group.before, group.after, group.end = self.position, self.position.after(self._begin.gtid), window.count
         self.position = group.after
         for table, operation, row in self._internal:
             if table == "chain_clock":

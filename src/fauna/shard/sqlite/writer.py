@@ -96,6 +96,7 @@ class ShardFile:
         self._shard = shard
         self.handle = handle
         self._connection = handle.connection
+        self._cursor = handle.connection.cursor()
         self._checkpointer = checkpointer
         self.sealer = sealer
         self.rows = RowWriter(handle)
@@ -361,6 +362,14 @@ class ShardFile:
             handle.guard.timed = False
         return Written(connection.changes(), connection.last_insert_rowid(), rows)
 
+    def run_unguarded(self, sql: str, params: Params) -> list[Any]:
+        """Run a statement and return all its rows, for the file's only user, who rolls back after any error."""
+        self.has_written = True
+        try:
+            return self._cursor.execute(sql, params, can_cache=not has_large(params)).fetchall()
+        except apsw.Error as raised:
+            raise translate(raised) from None
+
     @contextmanager
     def defining(self, *, sorts: bool) -> Iterator[None]:
         """Enclose a DDL script, which is undone if it fails. Rows that it inserts are copies of old ones."""
@@ -410,6 +419,15 @@ class ShardFile:
                 self.sealer.seal_ahead()
             except apsw.Error as raised:
                 raise translate(raised) from None
+
+    def seal(self, stamp: Stamp) -> None:
+        """Make the changes so far a block of their own. It becomes visible with the later ones, at `commit`."""
+        assert self.sealer is not None
+        try:
+            self.sealer.seal(stamp)
+        except apsw.Error as raised:
+            raise translate(raised) from None
+        self.sealer.begin_block()
 
     def commit(self, stamp: Stamp) -> str:
         """Seal and commit. Return the block's name, or "" if there is none."""

@@ -60,6 +60,7 @@ class Sealer:
         # The latest block in the open transaction; the height is 0 if there is none.
         self._sealing_height = self._sealing_time_us = self._sealing_schema = 0
         self._sealing_hash = b""
+        self._has_adopted = False
         self.height = 0
         self.hash = b""
         self.time_us = 0
@@ -78,19 +79,23 @@ class Sealer:
 
     def begin(self) -> None:
         """Reset the state for a new engine transaction."""
-        self._sealing_height = 0
+        self._sealing_height, self._has_adopted = 0, False
+        self.begin_block()
+        if self.tables.redefined:
+            self.tables.forget_redefined()  # the previous transaction was rolled back
+
+    def begin_block(self) -> None:
+        """Collect the changes of a further block, which follows those that the open transaction has sealed."""
         self._ahead = None
         self.prefix = None
         self.captured.clear()
-        if self.tables.redefined:
-            self.tables.forget_redefined()  # the previous transaction was rolled back
 
     @property
     def is_large(self) -> bool:
         """Return whether `seal_ahead` has work to do."""
         captured = self.captured
         is_large = captured.size > PART_BYTES or captured.spool is not None or self.prefix is not None
-        return is_large and self._ahead is None and not self._sealing_height
+        return is_large and self._ahead is None and not self._has_adopted
 
     def seal_ahead(self) -> None:
         """Write the changes of a large transaction before it gets its timestamp. Nothing else may change until `seal`."""
@@ -105,9 +110,9 @@ class Sealer:
         if self.prefix is not None:
             frontier, defines = self.prefix[0], True
             for packed in self.prefix[1]():
-                self._put_part(self.height + 1, part, packed)
+                self._put_part(self.latest[0] + 1, part, packed)
                 part += 1
-        self._ahead = frontier, self._put_parts(self.height + 1, changes, frontier, part), defines
+        self._ahead = frontier, self._put_parts(self.latest[0] + 1, changes, frontier, part), defines
 
     def seal(self, stamp: Stamp) -> None:
         """Write the block of the changes, if there are any, into the open transaction just before its COMMIT.
@@ -115,8 +120,8 @@ class Sealer:
         A cross-shard transaction has a block on each of its shards, even one without net changes: the other blocks name that
         shard, and any of them gives the commit time.
         """
-        if self._sealing_height:
-            return  # the block was adopted
+        if self._has_adopted:
+            return
         captured = self.captured
         if not captured.images and captured.spool is None and not stamp.shards and self.prefix is None:
             return
@@ -129,7 +134,7 @@ class Sealer:
                 self._seal_small(stamp, changes, defines)
                 return
             frontier = Frontier()
-            payload = self._put_parts(self.height + 1, changes, frontier)
+            payload = self._put_parts(self.latest[0] + 1, changes, frontier)
         else:
             if self._ahead is None:
                 self.seal_ahead()
@@ -149,7 +154,7 @@ class Sealer:
             frontier = Frontier()
             parts.append(add_changes(frontier, changes))
             root = frontier.root()
-        self._put(stamp, root, len(changes), self._payload(self.height + 1, parts), defines)
+        self._put(stamp, root, len(changes), self._payload(self.latest[0] + 1, parts), defines)
 
     def _payload(self, height: int, pieces: list[bytes]) -> bytes:
         """Return the payload of a block without parts, and store its label if it needs one."""
@@ -168,11 +173,11 @@ class Sealer:
         return IN_PARTS
 
     def _put(self, stamp: Stamp, root: bytes, changes: int, payload: bytes, defines: bool) -> None:
-        height = self.height + 1
+        height = self.latest[0] + 1
         time_us = stamp.time_us or self._clock.next_us()
         header = Header(
-            self._number, height, self.hash or self._genesis(), root, changes, time_us, stamp.gtrid, stamp.shards, stamp.user,
-            0, height if defines else self.schema,
+            self._number, height, self.previous(), root, changes, time_us, stamp.gtrid, stamp.shards, stamp.user,
+            0, height if defines else self._sealing_schema if self._sealing_height else self.schema,
         )  # fmt: skip
         self._store(header, header.encode(), payload)
 
@@ -197,7 +202,7 @@ class Sealer:
             self.hash = self._sealing_hash
             self.height = self._sealing_height
             self.time_us, self.schema = self._sealing_time_us, self._sealing_schema
-            self._sealing_height = 0
+            self._sealing_height, self._has_adopted = 0, False
             if self.tables.redefined:
                 self.tables.forget_redefined()
 
@@ -218,6 +223,7 @@ class Sealer:
         """Write a block that was sealed elsewhere and that the caller has checked. A transaction may adopt several."""
         self._guard.start(None, inline=False)
         self.tables.redefined.add(ANY)
+        self._has_adopted = True
         decoded = decode_header(header)
         left = iter(changes)
         stored = list(islice(left, self._rows_max))
