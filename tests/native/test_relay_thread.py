@@ -15,10 +15,11 @@ import pytest
 from fauna import native
 from fauna.catalog.shard_slots import slot_function
 from fauna.catalog.slot_map import SLOTS
+from fauna.cluster.chain.stamp import stamps_in, templates
 from fauna.cluster.tls import client_context, server_context
 from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.response_parser import DONE, FIRST, ResponseParser
-from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
+from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed, Stamps
 from tests.unit.cluster.certificates import cluster as certificates_in
 from tests.unit.router.responses import CASES, COLUMN, END, ok, packets
 
@@ -27,6 +28,7 @@ STATEMENTS = (Relayed(0, 0, b"", b"SELECT \x01, \x07", True), Relayed(5, 9, b"\x
 QUERY = packets(b"\x03SELECT 1, 'a'", first=0)
 EXECUTE = packets(b"\x17\5\0\0\0\0\1\0\0\0" + b"\0\1\x01\0" + b"\7", first=0)
 WAIT_S = 60
+NO_STAMPS = Stamps()
 
 
 class Tls:
@@ -54,7 +56,7 @@ class Tls:
 class Line:
     """Socket pairs for an offloaded connection. client, server: their far ends."""
 
-    def __init__(self, tls=None, *, deprecate_eof=True, allowed_s=WAIT_S):
+    def __init__(self, tls=None, *, deprecate_eof=True, allowed_s=WAIT_S, statements=STATEMENTS, stamps=NO_STAMPS):
         library = native.compiled()
         self.client, self.offloaded_client = socket.socketpair()
         self.server, self.offloaded_server = socket.socketpair()
@@ -62,7 +64,7 @@ class Line:
         self.thread.allow_until(time.monotonic() + allowed_s)
         self.offload = self.thread.offload_socket(
             OffloadedSocket(self.offloaded_client.fileno(), None, self.notifier, 1 << 20), ((self.generation_check, 0),), self.offloaded_server.fileno(),
-            tls and tls.records, deprecate_eof, 2, 0, STATEMENTS, b"", (),
+            tls and tls.records, deprecate_eof, 2, 0, statements, b"", (), stamps,
         )  # fmt: skip
 
     def __enter__(self):
@@ -107,6 +109,60 @@ def test_a_prepared_statement_gets_the_servers_number():
         assert line.next_of(line.client) == reply and line.thread.written() == 1
         left = Left(*line.offload.take_back())
         assert (left.types, left.status, left.insert_id, left.under_way) == ((b"", b"\x01\0"), 3, 257, NOT_UNDER_WAY)
+
+
+WRITE, COMMIT = packets(b"\x03DELETE FROM t", first=0), packets(b"\x03COMMIT", first=0)
+IN_TRANSACTION, BETWEEN = packets(ok(3)), packets(ok(2))
+
+
+def stamping_line():
+    statements = (
+        Relayed(0, 0, b"", b"DELETE FROM t", False, writes=True),
+        Relayed(0, 0, b"", b"COMMIT", False, commits=True),
+        Relayed(5, 9, b"\x08\0", b"", False, writes=True),
+    )
+    return Line(statements=statements, stamps=Stamps(*templates("a@h", "ff"), 9))
+
+
+def exchange(line, command, *replies):
+    """Send a command, answer each request that it causes, and return those requests. The client must get the last reply."""
+    line.client.sendall(command)
+    requests = []
+    for reply in replies:
+        requests.append(line.next_of(line.server))
+        assert requests[-1] == packets(requests[-1][4:], first=0)
+        line.server.sendall(reply)
+    assert line.next_of(line.client) == replies[-1]
+    return requests
+
+
+def test_only_what_commits_changes_is_stamped():
+    with stamping_line() as line:
+        began_us = time.time_ns() // 1000
+        [alone] = exchange(line, WRITE, BETWEEN)
+        assert alone.endswith(b"*/DELETE FROM t")
+        assert exchange(line, COMMIT, IN_TRANSACTION) == [COMMIT]
+        assert exchange(line, WRITE, IN_TRANSACTION) == [WRITE]
+        assert len(exchange(line, EXECUTE, IN_TRANSACTION)[0]) == len(EXECUTE)
+        savepoint, commit = exchange(line, COMMIT, packets(ok(3, insert_id=b"\1")), IN_TRANSACTION)
+        assert commit == COMMIT and exchange(line, COMMIT, BETWEEN) == [COMMIT]
+        stamps = [stamp for each in (alone, savepoint) for stamp in stamps_in(each[5:])]
+        assert [(each.user, each.tag) for each in stamps] == [("a@h", "ff00000000000a"), ("a@h", "ff00000000000b")]
+        assert began_us <= stamps[0].time_us <= stamps[1].time_us <= time.time_ns() // 1000
+        line.client.sendall(EXECUTE)  # its text would have to carry the stamp
+        left = line.over()
+        assert (left.unanswered, left.tags, left.needs_stamp, left.insert_id) == (EXECUTE, 11, False, 0)
+
+
+def test_a_commit_whose_savepoint_fails_is_left_unsent():
+    with stamping_line() as line:
+        exchange(line, COMMIT, IN_TRANSACTION)
+        exchange(line, WRITE, IN_TRANSACTION)
+        line.client.sendall(COMMIT)
+        assert line.next_of(line.server).startswith(b"SAVEPOINT", 5)
+        line.server.sendall(refusal := packets(b"\xff\x25\x05#70100interrupted"))
+        left = line.over()
+        assert (left.is_stamping, left.payload, left.reply, waiting_at(line.server)) == (True, COMMIT[4:], refusal, b"")
 
 
 @pytest.mark.parametrize("reason", ["the time is up", "a ground has changed"])
@@ -180,7 +236,7 @@ class TestShards:
             notifier = library.Notifier()
             offload = thread.offload_socket(
                 OffloadedSocket(offloaded.fileno(), None, notifier, 1 << 20), (), *lines[0], True, 2, 0, self.STATEMENTS, self.OWNERS,
-                tuple(lines[1:]),
+                tuple(lines[1:]), NO_STAMPS,
             )  # fmt: skip
             client.sendall(command)
             [ready] = select.select([notifier, *[far for far, _ in pairs.values()]], [], [], WAIT_S)[0]

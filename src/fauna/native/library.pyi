@@ -157,7 +157,9 @@ class RelayOffload:
 
     def is_over(self) -> bool: ...
     def take_durations(self) -> list[list[tuple[int, int]]]: ...
-    def take_back(self) -> tuple[bytes, bytes, tuple[bytes, ...], int, int, int, int, bytes, bytes, bytes, int]: ...
+    def take_back(
+        self,
+    ) -> tuple[bytes, bytes, tuple[bytes, ...], int, int, int, int, bytes, bytes, bytes, int, bool, bool, int]: ...
 
 class RelayThread:
     def offload_socket(
@@ -169,9 +171,10 @@ class RelayThread:
         deprecate_eof: bool,
         status: int,
         warnings: int,
-        statements: tuple[tuple[int, int, bytes, bytes, bool, int, bytes, bytes], ...],
+        statements: tuple[tuple[int, int, bytes, bytes, bool, int, bytes, bytes, bool, bool], ...],
         owners: bytes,
         other_servers: tuple[tuple[int, TlsRecords | None], ...],
+        stamps: tuple[bytes, bytes, int],
         /,
     ) -> RelayOffload | None: ...
     def offloads(self) -> int: ...

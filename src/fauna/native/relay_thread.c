@@ -2,7 +2,9 @@
    On a cluster with several shards there is a server socket for each, and a command's integer shard key chooses one.
 
    The client gets nothing of a reply until it is complete and plain. Whenever an offload ends, the event loop can thus
-   continue as if it had sent the command itself and only now read the start of the reply. */
+   continue as if it had sent the command itself and only now read the start of the reply.
+
+   A command that may commit changes gets a commit stamp, by the rules of `fauna.router.backend.session`. */
 #include "module.h"
 #ifdef FAUNA_LINUX
 
@@ -11,7 +13,13 @@
 #include "plain_reply.h"
 #include "text_arguments.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+
 enum { REPLY_BYTES_MAX = 256 * 1024, KEPT_BYTES_MAX = 32 * 1024, PARAMETERS_MAX = 0xFFFF, SLOT_BITS = 14 };
+enum { IN_TRANSACTION = 1, AUTOCOMMIT = 2 };
+enum { TIME_HOLE = 1, COUNT_HOLE = 2 }; /* as in `fauna.cluster.chain.stamp` */
 
 /* A prepared statement, whose id on each server is in `there` (0 if it has none), or the texts that fit a template. */
 typedef struct {
@@ -21,7 +29,7 @@ typedef struct {
   const char *template; /* points into the offload's `terms` */
   Py_ssize_t template_size;
   Buffer types; /* the parameter types that the client sent last */
-  int is_read;
+  int is_read, writes, commits;
   Durations durations;
 } Relayed;
 
@@ -33,8 +41,12 @@ typedef struct {
   const unsigned char *owners; /* the shard of each slot, or NULL for a single server; points into `terms` */
   Line more[SERVERS_MAX - 1];
   int shard; /* the server that got the last command, or -1 */
+  const char *savepoint, *comment; /* the templates of stamps, or empty; they point into `terms` */
+  unsigned long long tags;         /* the count in the session's last tag */
+  int needs_stamp;                 /* the open transaction has written */
   /* The command that awaits its reply: */
   Relayed *under_way;
+  int is_stamping; /* the command is not sent yet, and the reply is that of its savepoint */
   uint64_t began_us;
   Buffer payload; /* as the client sent it */
   Buffer reply;
@@ -107,6 +119,51 @@ static void make_it_the_servers(Relayed *statement, int shard, unsigned char *pa
   for (int i = 0; i < 4; i++) payload[1 + i] = (unsigned char)(statement->there[shard] >> 8 * i);
 }
 
+/* Send `room->command`, after setting its header. */
+static int is_requested(RelayOffload *self, Room *room) {
+  Buffer *command = &room->command;
+  self->following = (PlainReply){.deprecate_eof = self->deprecate_eof};
+  if (command->failed) {
+    keep_for_loop(server_of(self), command, NULL, 0); /* the event loop then finds the connection lost */
+    return 0;
+  }
+  for (int i = 0; i < HEADER_BYTES; i++) command->data[i] = (unsigned char)((command->size - HEADER_BYTES) >> 8 * i);
+  return is_sent(server_of(self), room, command->data, command->size);
+}
+
+static void begin_command(Buffer *command, unsigned char code) {
+  command->size = 0;
+  command->failed = 0;
+  buffer_put(command, (unsigned char[HEADER_BYTES + 1]){[HEADER_BYTES] = code}, HEADER_BYTES + 1);
+}
+
+static void put_stamp(RelayOffload *self, Buffer *command, const char *template) {
+  struct timespec now;
+  char number[24];
+  clock_gettime(CLOCK_REALTIME, &now);
+  self->tags++;
+  for (; *template; template++) {
+    int size = *template == TIME_HOLE    ? snprintf(number, sizeof number, "%" PRId64, (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000)
+               : *template == COUNT_HOLE ? snprintf(number, sizeof number, "%012llx", self->tags)
+                                         : 0;
+    buffer_put(command, size ? number : template, size ? (size_t)size : 1);
+  }
+}
+
+/* Tell whether a statement commits its own changes, so that its text must carry the stamp. */
+static int needs_comment(const RelayOffload *self, const Relayed *statement) {
+  return *self->comment && statement->writes && (self->status & (IN_TRANSACTION | AUTOCOMMIT)) == AUTOCOMMIT;
+}
+
+static int send_command(RelayOffload *self, Room *room) {
+  Relayed *statement = self->under_way;
+  begin_command(&room->command, self->payload.data[0]);
+  if (needs_comment(self, statement)) put_stamp(self, &room->command, self->comment);
+  buffer_put(&room->command, self->payload.data + 1, self->payload.size - 1);
+  if (!statement->template_size && !room->command.failed) make_it_the_servers(statement, self->shard, room->command.data + HEADER_BYTES);
+  return is_requested(self, room);
+}
+
 static int hand_on(RelayThread *thread, RelayOffload *self) {
   Room *room = &thread->worker.room;
   Received received = receive_command(&self->offload, room);
@@ -115,15 +172,20 @@ static int hand_on(RelayThread *thread, RelayOffload *self) {
   size_t size = room->command.size - HEADER_BYTES;
   self->began_us = monotonic_us();
   Relayed *statement = (double)self->began_us / 1e6 < thread->until_s ? statement_of(self, payload, size) : NULL;
+  if (statement != NULL && !statement->template_size && needs_comment(self, statement)) statement = NULL; /* it is prepared again */
   int shard = statement != NULL ? shard_of(self, statement, payload, size) : -1;
   self->payload.size = 0;
   if (shard >= 0) buffer_put(&self->payload, payload, size);
   if (shard < 0 || self->payload.failed) return leave_command(&self->offload, room);
-  if (!statement->template_size) make_it_the_servers(statement, shard, payload);
   self->shard = shard;
   self->under_way = statement;
-  self->following = (PlainReply){.deprecate_eof = self->deprecate_eof};
-  return is_sent(server_of(self), room, room->command.data, room->command.size);
+  int has_written = self->needs_stamp && self->status & IN_TRANSACTION;
+  self->is_stamping = *self->savepoint && statement->commits && has_written;
+  self->needs_stamp = statement->writes || (has_written && !statement->commits);
+  if (!self->is_stamping) return send_command(self, room);
+  begin_command(&room->command, COM_QUERY);
+  put_stamp(self, &room->command, self->savepoint);
+  return is_requested(self, room);
 }
 
 static int hand_back(RelayThread *thread, RelayOffload *self) {
@@ -143,6 +205,11 @@ static int follow(RelayThread *thread, RelayOffload *self) {
   Received received = receive(server_of(self), &thread->worker.room, RECEIVED_BYTES_MAX, &self->reply);
   if (received != HAS_COME) return received == NOTHING_YET;
   ReplyOutcome outcome = follow_reply(&self->following, self->reply.data, self->reply.size);
+  if (outcome == IS_WHOLE && self->is_stamping) {
+    self->is_stamping = 0;
+    self->reply.size = 0;
+    return send_command(self, &thread->worker.room);
+  }
   return outcome == IS_WHOLE ? hand_back(thread, self) : outcome == GOES_ON && self->reply.size < REPLY_BYTES_MAX;
 }
 
@@ -161,8 +228,8 @@ static int read_statement(Relayed *self, PyObject *given) {
   const char *types, *others;
   Py_ssize_t types_size, codes_size, others_size;
   if (!PyTuple_Check(given)) return is_wrong("a statement is a tuple");
-  if (!PyArg_ParseTuple(given, "IIy#y#piy#y#", &self->id, &self->there[0], &types, &types_size, &self->template, &self->template_size,
-                        &self->is_read, &self->key, &self->codes, &codes_size, &others, &others_size))
+  if (!PyArg_ParseTuple(given, "IIy#y#piy#y#pp", &self->id, &self->there[0], &types, &types_size, &self->template, &self->template_size,
+                        &self->is_read, &self->key, &self->codes, &codes_size, &others, &others_size, &self->writes, &self->commits))
     return 0;
   if (others_size % 4 || others_size >= 4 * SERVERS_MAX) return is_wrong("four bytes of id for each further server");
   for (Py_ssize_t i = 0; i < others_size / 4; i++) self->there[1 + i] = four_bytes((const unsigned char *)others + 4 * i);
@@ -190,8 +257,9 @@ static int read_shards(RelayOffload *self, PyObject *owners, PyObject *servers) 
 static int read_own_terms(RelayOffload *self) {
   PyObject *socket, *generations, *tls, *statements, *owners, *servers;
   self->shard = -1;
-  if (!PyArg_ParseTuple(self->offload.terms, "OOiOpIIO!SO!", &socket, &generations, &self->offload.server.socket, &tls, &self->deprecate_eof,
-                        &self->status, &self->warnings, &PyTuple_Type, &statements, &owners, &PyTuple_Type, &servers))
+  if (!PyArg_ParseTuple(self->offload.terms, "OOiOpIIO!SO!(yyK)", &socket, &generations, &self->offload.server.socket, &tls, &self->deprecate_eof,
+                        &self->status, &self->warnings, &PyTuple_Type, &statements, &owners, &PyTuple_Type, &servers,
+                        &self->savepoint, &self->comment, &self->tags))
     return 0;
   if (!read_tls(&self->offload.server.tls, tls) || !read_shards(self, owners, servers)) return 0;
   self->statements = calloc((size_t)PyTuple_Size(statements) + 1, sizeof *self->statements);
@@ -215,9 +283,10 @@ static PyObject *RelayOffload_take_back(PyObject *object, PyObject *nothing) {
   RelayOffload *self = (RelayOffload *)object;
   if (!take_back(&self->offload)) return NULL;
   Py_ssize_t under_way = self->under_way == NULL ? -1 : self->under_way - self->statements;
-  return Py_BuildValue("NNNIIKnNNNi", bytes_of(&self->offload.client.unsent), bytes_of(&self->offload.unanswered), all_types(self), self->status,
+  return Py_BuildValue("NNNIIKnNNNiNNK", bytes_of(&self->offload.client.unsent), bytes_of(&self->offload.unanswered), all_types(self), self->status,
                        self->warnings, (unsigned long long)self->insert_id, under_way, bytes_of(&self->payload),
-                       bytes_of(&server_of(self)->unsent), bytes_of(&self->reply), self->shard);
+                       bytes_of(&server_of(self)->unsent), bytes_of(&self->reply), self->shard, PyBool_FromLong(self->needs_stamp),
+                       PyBool_FromLong(self->is_stamping), self->tags);
 }
 
 static PyObject *RelayOffload_take_durations(PyObject *object, PyObject *nothing) {

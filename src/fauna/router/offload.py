@@ -8,12 +8,14 @@ With several shards, the thread forwards the queries whose shard follows from on
 
 from __future__ import annotations
 
+import time
 from collections import deque
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.slot_map import SlotMap
+from fauna.cluster.chain.stamp import templates
 from fauna.parser.normalize import normalize
 from fauna.parser.text_template import Hole, text_template
 from fauna.result.offload import OffloadedSocket
@@ -21,7 +23,7 @@ from fauna.router.backend.session import READ, BackendSession
 from fauna.router.classify import Route
 from fauna.router.hazards import Hazard
 from fauna.router.prepared import RouterPrepared
-from fauna.router.relay_threads import NOT_UNDER_WAY, SHARDS_MAX, Left, Relayed
+from fauna.router.relay_threads import NOT_UNDER_WAY, SHARDS_MAX, Left, Relayed, Stamps
 from fauna.router.session import RouterSession
 from fauna.router.shards.reads import key_of
 from fauna.session.lifecycle import end_batch
@@ -95,8 +97,6 @@ class CommandOffloader:
             found += map(self._of_text_to_shards, self._texts.values())
         else:
             found = [*map(self._of_prepared, self._numbers), *map(self._of_text, self._texts.values())]
-        if server.backend is not None and server.backend.keeps_chain:  # a relay thread stamps no commits
-            found = [None if each is None or each[1].command.writes else each for each in found]
         # A relay thread does not check the strings of a search.
         found = [None if each is None or Hazard.GROUPS in each[1].hazards else each for each in found]
         offloaded = [each for each in found if each is not None]
@@ -105,9 +105,18 @@ class CommandOffloader:
         texts = [self._prepared.text_by_number(each[0].number) for each in offloaded if each[0].number]
         texts += [text for text, each in zip(self._texts.values(), found[len(self._numbers) :], strict=True) if each]
         statements.route_kill_to_all_shards()  # checking the privileges above may have reset it
-        relayed, owners = [statement for statement, _ in offloaded], _owners(slots)
-        offload = server.offload_socket(socket, generations, relayed, self._connection.offloader.recall, sessions, owners)
-        return _Offload(offload, statements, sessions, offloaded, texts, self._adopt) if offload is not None else None
+        relayed, owners = [_with_effects(*each) for each in offloaded], _owners(slots)
+        since_us = time.time_ns() // 1000
+        offload = server.offload_socket(
+            socket, generations, relayed, self._connection.offloader.recall, sessions, owners, self._stamps()
+        )
+        return _Offload(offload, statements, sessions, offloaded, texts, self._adopt, since_us) if offload is not None else None
+
+    def _stamps(self) -> Stamps:
+        server, commits = self._statements.server, self._statements.session.stamped_commits
+        if server.backend is None or not server.backend.keeps_chain:
+            return Stamps()
+        return Stamps(*templates(server.author, commits.tag_start), commits.count)
 
     def _learn(self) -> None:
         """Add the recent commands, evicting the oldest."""
@@ -156,6 +165,10 @@ class CommandOffloader:
         return Relayed(0, 0, b"", template.encode("utf-8", "surrogateescape"), True, key), route
 
 
+def _with_effects(statement: Relayed, route: Route) -> Relayed:
+    return statement._replace(writes=route.command.writes, commits=route.command.commits)
+
+
 def _template(text: str, flags: int, holes: int = -1) -> str | None:
     """Return the template of a single statement, with a placeholder for its first literals, or for all."""
     normalized = normalize(text, flags)
@@ -183,6 +196,7 @@ class _Offload:
         offloaded: list[tuple[Relayed, Route]],
         texts: list[str],
         adopt: Adopt,
+        since_us: int,
     ) -> None:
         self._offload = offload
         self._statements = statements
@@ -191,6 +205,7 @@ class _Offload:
         self._offloaded = offloaded
         self._texts = texts
         self._adopt = adopt
+        self._since_us = since_us
 
     def is_over(self) -> bool:
         return self._offload.is_over()
@@ -214,6 +229,8 @@ class _Offload:
 
     def take_back(self) -> tuple[bytes, bytes]:
         left = Left(*self._offload.take_back())
+        if left.tags > (commits := self._statements.session.stamped_commits).count:
+            commits.note_tags(0, left.tags, self._since_us)  # only a cluster with one shard has its writes relayed
         last = self._sessions[left.shard] if left.shard >= 0 else None
         if last is not None:
             self._server = last

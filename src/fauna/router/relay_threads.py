@@ -28,6 +28,7 @@ class Relayed(NamedTuple):
     key     with several shards, the argument whose slot decides the shard; without one, the statement goes to the first
     codes   the `argument_codes` of `types`, if there is a key
     others  its id on each further shard in four bytes, or 0 if it is not prepared there
+    writes, commits  as in `backend.session.Command`
     """
 
     number: int
@@ -38,6 +39,16 @@ class Relayed(NamedTuple):
     key: int = NO_KEY
     codes: bytes = b""
     others: bytes = b""
+    writes: bool = False
+    commits: bool = False
+
+
+class Stamps(NamedTuple):
+    """The `stamp.templates` of a session, and the count in its last tag. Without templates, no commit is stamped."""
+
+    savepoint: bytes = b""
+    comment: bytes = b""
+    tags: int = 0
 
 
 class Left(NamedTuple):
@@ -51,6 +62,9 @@ class Left(NamedTuple):
     unsent_there                   unsent bytes of the backend socket
     reply                          the part of the reply received so far
     shard                          the server that got the last command, and that all this is about; -1 if none did
+    needs_stamp                    the transaction has written, unless it has ended
+    is_stamping                    only the savepoint that precedes the command has been sent
+    tags                           as in `Stamps`
     """
 
     unsent: bytes
@@ -64,6 +78,9 @@ class Left(NamedTuple):
     unsent_there: bytes
     reply: bytes
     shard: int
+    needs_stamp: bool
+    is_stamping: bool
+    tags: int
 
 
 class RelayThreads:
@@ -88,6 +105,7 @@ class RelayThreads:
         backends: Sequence[BackendConnection | None],
         statements: Sequence[Relayed],
         owners: bytes,
+        stamps: Stamps,
     ) -> RelayOffload | None:
         """Offload to the least busy thread; return None if no thread accepts.
 
@@ -102,7 +120,7 @@ class RelayThreads:
         (descriptor, tls), *others = lines
         return thread.offload_socket(
             socket, tuple(generations), descriptor, tls, first.deprecate_eof, first.end.status, first.end.warnings,
-            tuple(statements), owners, tuple(others),
+            tuple(statements), owners, tuple(others), stamps,
         )  # fmt: skip
 
     def _start(self) -> None:

@@ -7,6 +7,8 @@ from random import Random
 import mysql.connector
 import pytest
 
+from fauna.session.status.session_counters import RELAYED
+from fauna.wire.offload import STREAK_MAX
 from tests.api.client import Client
 from tests.cluster.chain.support import events, now, rows
 from tests.harness.server import PASSWORD
@@ -60,6 +62,29 @@ def test_a_prepared_write_counts_until_the_session_is_reset(client, table):
         other.reset_session()
         assert other.info_query("SELECT @@last_commit") == (None,)
     assert len(rows(client, "SELECT * FROM t")) == 6
+
+
+def test_the_commits_of_a_relay_thread_have_their_author_and_count(cluster, client, table):
+    if len(run(client, "SELECT shard FROM fauna.shards")) > 1:
+        pytest.skip("only a cluster with one shard has its writes relayed")
+    write = "UPDATE t SET n = n + 1 WHERE id = 1"
+
+    def relayed():
+        return int(run(client, f"SHOW SESSION STATUS LIKE '{RELAYED}'")[0][1])
+
+    transaction = ["BEGIN", write, "COMMIT"]
+    # In the last, the event loop commits what the thread has written.
+    for script, ending in (([write], []), (transaction, []), (transaction, ["BEGIN", write, "DO 0", "COMMIT"])):
+        begin, before, count = now(client), relayed(), 0
+        for repeats in (50, 200, STREAK_MAX + 50):  # a refused offload lengthens the streak that the next one needs
+            run(client, *script * repeats, *ending)
+            count += repeats + bool(ending)
+            if relayed() > before:
+                break
+        assert relayed() > before
+        name, found = last_commit(client), [each["source"] for each in events(client, begin)]
+        assert len(found) == count and found[-1]["txId"] == name
+        assert {each["user"].partition("@")[0] for each in found} == {"root"}
 
 
 def test_the_api_reports_it(cluster, client, table):

@@ -42,6 +42,13 @@ class CommitStamp(NamedTuple):
         return f"SAVEPOINT {self._text()}" + (self.tag and f"_tag{self.tag}")
 
 
+def templates(user: str, tag_start: str) -> tuple[bytes, bytes]:
+    """Return a session's savepoint and comment, with the byte 1 in place of the time and 2 in place of the tag's count."""
+    stamp = CommitStamp(0, user, tag=f"{tag_start}\2")
+    savepoint, comment = [each.replace("_0_", "_\1_", 1).encode() for each in (stamp.savepoint(), stamp.comment())]
+    return savepoint, comment
+
+
 def stamps_in(statement: bytes) -> Iterator[CommitStamp]:
     """Yield the stamps with which a logged statement begins."""
     found = _SAVEPOINT.match(statement) or _COMMENT.match(statement)

@@ -12,7 +12,7 @@ from array import array
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import IO, Any, Final
+from typing import IO, Any, Final, cast
 
 from fauna.binlog.cursor import BinlogError
 from fauna.binlog.events import Annotation, Begin, Commit, Event, Rows
@@ -191,7 +191,8 @@ class WindowReader:
                     )
                 )
                 if (table.name, event.operation) == ("chain_messages", "INSERT"):
-                    self._add(row[1], len(row[1]))
+                    part = cast(bytes, row[1])
+                    self._add(part, len(part))
 
     def _take_query(self, query: Query) -> bool:
         """Return whether the statement ends its group."""

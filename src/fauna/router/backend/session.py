@@ -20,7 +20,7 @@ from fauna.router.backend.outcome import GENERATES, HIDES_IDS
 from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST, PREPARED
 from fauna.router.backend.session_state import BackendSessionState, Prepared
 from fauna.router.backend.throttle import Throttle, WritePace
-from fauna.router.relay_threads import Left, Relayed, RelayThreads
+from fauna.router.relay_threads import Left, Relayed, RelayThreads, Stamps
 from fauna.wire.parameter_types import EXECUTIONS
 
 if TYPE_CHECKING:
@@ -505,6 +505,7 @@ class BackendSession:
         recall: Callable[[], None],
         sessions: Sequence[BackendSession | None],
         owners: bytes,
+        stamps: Stamps,
     ) -> RelayOffload | None:
         """Offload the client's socket, and the connections of its `sessions` by shard, to one of this pool's relay threads.
 
@@ -513,7 +514,7 @@ class BackendSession:
         for each, backend in taken:
             backend.tie_to(each.catalog.for_attempt(0))  # the last command may have been unchecked, as ROLLBACK is
         backends = [each.backend if each is not None else None for each in sessions]
-        offload = self._backends.threads.offload_socket(socket, generations, backends, statements, owners)
+        offload = self._backends.threads.offload_socket(socket, generations, backends, statements, owners, stamps)
         if offload is not None:
             for each, backend in taken:
                 backend.transport.pause_reading()
@@ -542,6 +543,7 @@ class BackendSession:
         if left is not None:
             backend.end.status, backend.end.warnings = left.status, left.warnings
             backend.end.insert_id = left.insert_id or backend.end.insert_id
+            self._needs_stamp, self._is_stamping = left.needs_stamp, left.is_stamping
         if left is not None and self.running:  # deliver the reply from the loop as usual, not inside the caller of `recall`
             asyncio.get_running_loop().call_soon(backend.proceed, left.unsent_there, left.reply)
         else:
@@ -555,6 +557,9 @@ class BackendSession:
         if self._is_stamping:
             if verdict == DONE:
                 self._after_stamping(backend)
+            elif verdict == NOT_FORWARDED:  # a relay thread's savepoint is tied to a catalog version
+                backend.reader, self._needs_stamp = None, True
+                self._send(backend)
             return
         if (backend.proxy_version or self._stale is not None) and self._discards(backend, verdict):
             return

@@ -20,16 +20,21 @@ class StampedCommits:
 
     name        the value of @@last_commit before the `unresolved` attempts
     unresolved  the attempts that have not been looked up, by shard
+    tag_start   what precedes the count in each tag, and `count` that of the last one
     """
 
     def __init__(self) -> None:
         self.name: str | None = None
         self.unresolved: dict[int, Attempts] = {}
-        self._session = os.urandom(10).hex()
-        self._count = 0
+        self.tag_start = os.urandom(10).hex()
+        self.count = 0
 
     def next_tag(self, shard: int) -> str:
-        self._count += 1
-        tag, earlier = f"{self._session}{self._count:012x}", self.unresolved.get(shard)
-        self.unresolved[shard] = earlier._replace(last=tag) if earlier else Attempts(time.time_ns() // 1000, tag, tag)
-        return tag
+        return self.note_tags(shard, self.count + 1, time.time_ns() // 1000)
+
+    def note_tags(self, shard: int, count: int, since_us: int) -> str:
+        """Record that the tags up to this count were used, none before `since_us`, and return the last."""
+        first, last = [f"{self.tag_start}{each:012x}" for each in (self.count + 1, count)]
+        earlier = self.unresolved.get(shard) or Attempts(since_us, first, last)
+        self.unresolved[shard], self.count = earlier._replace(last=last), count
+        return last
