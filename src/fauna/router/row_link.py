@@ -7,7 +7,7 @@ from collections.abc import Callable, Coroutine, Mapping, Sequence
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from fauna.cluster.chain.stamp import CommitStamp
+from fauna.cluster.chain.stamp import CommitStamp, is_savepoint
 from fauna.errors import SqlError, error
 from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS, EVICTED, StaleCatalog
 from fauna.router.backend.pool import Pool
@@ -61,6 +61,7 @@ class _Exchange(Call[list[Reply]], Collector):
         self._statements = statements
         self._effect = effect
         self._check = check
+        self._assumed, link.assumed = link.assumed, {}
         self._attempt = 0
         self._changes: dict[str, str] = {}
         self._own = 0  # the number of statements that precede the caller's
@@ -84,10 +85,12 @@ class _Exchange(Call[list[Reply]], Collector):
             self._fail(problem)
 
     def _with_own_statements(self) -> bytes:
-        current, wanted = self._backend.remembered.settings, self._link.wanted_settings()
+        current, wanted = self._backend.remembered.settings, {**self._link.wanted_settings(), **self._assumed}
         changes = self._changes = {name: assignment for name, assignment in wanted.items() if current.get(name) != assignment}
         stamp = self._backend.take_stamp() if self._effect is Effect.COMMITS else ""
-        own = [f"SET {', '.join(changes.values())}"] * bool(changes) + [stamp] * bool(stamp)
+        own = [f"SET {', '.join(changes.values())}"] * bool(changes) + [stamp] * bool(
+            stamp and not is_savepoint(self._statements[0])
+        )
         self._own = len(own)
         payload = b"\x03" + ";".join([*own, *self._statements]).encode("utf-8", "surrogateescape")
         if 0 < (limit := self._target.packet_bytes_max()) <= len(payload):  # MariaDB would close the connection
@@ -179,12 +182,14 @@ class Link:
     """A `rowstore.server.ShardServer` whose connection has fixed settings.
 
     backend  the session on the primary
+    assumed  further assignments for the next request
     """
 
     def __init__(self, target: Target, settings: Mapping[str, str]) -> None:
         self.backend = BackendSession(target.pool, _CAPABILITIES)
         self.on_wait: Callable[[], None] | None = None
         self.requests = 0
+        self.assumed: Mapping[str, str] = {}
         self._target = target
         self._bridge = target.bridge
         self._fixed = settings
@@ -222,6 +227,9 @@ class Link:
 
     def wanted_settings(self) -> Mapping[str, str]:
         return self._fixed
+
+    def assume(self, settings: Mapping[str, object]) -> None:
+        self.assumed = {name: f"{name}={value}" for name, value in settings.items()}
 
     def detach(self) -> Link:
         other = Link(self._target, {})
@@ -311,6 +319,10 @@ class RowLink(Link):
             return exchange.result()
         finally:
             self._watch.stop_waiting = None
+
+    def assume(self, settings: Mapping[str, object]) -> None:
+        super().assume(settings)
+        self.settings.note_changed(settings)
 
     def wanted_settings(self) -> Mapping[str, str]:
         return self.settings.for_row_store(self.backend.remembered.settings, in_transaction=self.backend.in_transaction)

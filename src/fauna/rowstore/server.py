@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from enum import Enum
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
@@ -148,6 +148,10 @@ class ShardServer(Server, Protocol):
     @property
     def is_retired(self) -> bool:
         """Tell whether the shard was removed; its number may belong to another replica group now."""
+        ...
+
+    def assume(self, settings: Mapping[str, object]) -> None:
+        """Have the next request set these session variables, to SQL values, unless the connection has them. They may stay."""
         ...
 
     def detach(self) -> ShardServer:

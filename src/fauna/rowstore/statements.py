@@ -203,7 +203,14 @@ class Transaction(RemoteTransaction):
         return RemoteStatements(self, latest=True)
 
     def prefix(self, layout: Layout, statements: Sequence[str] = (), *, strict: bool = False, **overrides: object) -> str:
-        """Return the SET STATEMENT that makes a statement independent of the connection's settings.
+        """Return the SET STATEMENT that makes a statement independent of the connection's settings."""
+        values = self.settings_for(layout, statements, strict=strict, **overrides)
+        return f"SET STATEMENT {_FIXED}, {', '.join([f'{k}={v}' for k, v in values.items()])} FOR "
+
+    def settings_for(
+        self, layout: Layout, statements: Sequence[str] = (), *, strict: bool = False, **overrides: object
+    ) -> dict[str, object]:
+        """Return the variable part of `prefix`.
 
         The generated columns and checks of the writes in `statements` get the session's date modes, unless those modes could
         alter a date that the query node has already accepted."""
@@ -213,7 +220,8 @@ class Transaction(RemoteTransaction):
             dates = "".join([f",{mode}" for mode in _DATE_MODES if mode in settings["sql_mode"]])
         modes = "NO_AUTO_VALUE_ON_ZERO" + dates + ",STRICT_ALL_TABLES" * strict
         modes += ",ERROR_FOR_DIVISION_BY_ZERO" * ("ERROR_FOR_DIVISION_BY_ZERO" in settings["sql_mode"])
-        values = {
+        return {
+            "sql_mode": f"'{modes}'",
             **{name: int(settings[name]) for name in _COPIED},
             "innodb_lock_wait_timeout": math.ceil(self.lock_wait_timeout_s),
             # A single statement has read nothing before, so a newer row is no conflict.  OFF is set for the whole connection,
@@ -224,7 +232,6 @@ class Transaction(RemoteTransaction):
             **(FIXED_AT_OPEN if layout.has_expressions or layout.has_default_expressions else {}),
             **overrides,
         }
-        return f"SET STATEMENT {_FIXED}, sql_mode='{modes}', {', '.join([f'{k}={v}' for k, v in values.items()])} FOR "
 
     def fetch(self, layout: Layout, query: str) -> Sequence[RawRow]:
         """Return a page of a scan."""

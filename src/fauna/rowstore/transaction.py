@@ -235,9 +235,9 @@ class RemoteTransaction:
         self._end_local("COMMIT")
         return done_ticket()
 
-    def _committing(self) -> Steps[None]:
+    def _committing(self, *first: str) -> Steps[None]:
         try:
-            yield from asking(self._server, COMMIT, *self._restoring, effect=Effect.COMMITS)
+            yield from asking(self._server, *first, COMMIT, *self._restoring, effect=Effect.COMMITS)
         except SqlError:
             yield MAY_BLOCK
             self.rollback()

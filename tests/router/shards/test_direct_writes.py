@@ -46,6 +46,19 @@ def thread():
         yield threads.submit
 
 
+def test_the_settings_of_a_transactions_writes_do_not_outlast_it(client, table):
+    """They stay on the connection to shard 0, which passed-through queries share."""
+    query = f"SELECT 'a' || 'b', FROM_UNIXTIME(n) FROM t WHERE id = {A}"
+    run(client, "SET sql_mode = 'PIPES_AS_CONCAT', time_zone = '+03:00'")
+    expected = [run(client, query) for _ in range(3)]
+    run(client, ADD(0))
+    before = count(client)
+    run(client, "BEGIN", ADD(A), "ROLLBACK")
+    assert count(client) > before and [run(client, query) for _ in range(3)] == expected
+    run(client, "SET innodb_lock_wait_timeout = 7", "BEGIN", ADD(A), ADD(B), "COMMIT")
+    assert values(client) == [1, 1, 0]
+
+
 def values(client):
     return [n for key in (A, B, C) for (n,) in run(client, f"SELECT n FROM t WHERE id = {key}")]
 

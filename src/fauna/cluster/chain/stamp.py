@@ -42,6 +42,10 @@ class CommitStamp(NamedTuple):
         return f"SAVEPOINT {self._text()}" + (self.tag and f"_tag{self.tag}")
 
 
+def is_savepoint(statement: str) -> bool:
+    return statement.startswith(f"SAVEPOINT {_PREFIX}_")
+
+
 def templates(user: str, tag_start: str) -> tuple[bytes, bytes]:
     """Return a session's savepoint and comment, with the byte 1 in place of the time and 2 in place of the tag's count."""
     stamp = CommitStamp(0, user, tag=f"{tag_start}\2")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from functools import lru_cache
 from typing import Any, Final
 
@@ -59,6 +59,12 @@ class SharedSettings:
             if "max_join_size" in self._names:
                 self._assignments["max_join_size"] += f", {self._assignments.pop('sql_big_selects')}"
         return {NAMES: self._charsets(), **self._assignments}
+
+    def note_changed(self, names: Collection[str]) -> None:
+        """Have `for_pass_through` also restore these variables, which the row store sets."""
+        if not all(name in self._names for name in names):
+            self._names |= dict.fromkeys(names)
+            self._seen = {}
 
     def for_row_store(self, current: Mapping[str, str], *, in_transaction: bool) -> Mapping[str, str]:
         """Return the assignments that the row store's statements depend on, which are always valid."""

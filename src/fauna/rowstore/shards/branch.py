@@ -154,10 +154,12 @@ class Branch(LoggedTransaction):
 
     # ── requests ──
 
-    def prefix(self, layout: Layout, statements: Sequence[str] = (), *, strict: bool = False, **overrides: object) -> str:
+    def settings_for(
+        self, layout: Layout, statements: Sequence[str] = (), *, strict: bool = False, **overrides: object
+    ) -> dict[str, object]:
         # With this setting MariaDB would take a snapshot of its own at the first locking read.
         checks = self.whole.has_snapshot and not self.alone and self.host.settings["innodb_snapshot_isolation"]
-        return super().prefix(layout, statements, strict=strict, **{"innodb_snapshot_isolation": int(checks), **overrides})
+        return super().settings_for(layout, statements, strict=strict, **{"innodb_snapshot_isolation": int(checks), **overrides})
 
     def before_scan(self, lock: str) -> str:
         if self.probes is not None:
@@ -305,7 +307,7 @@ class Branch(LoggedTransaction):
         self._check_cancelled()
         self._locked.pop(layout.table.id, None)
         self._has_locks_in.add(layout.table.id)
-        with self._labelled(self.prefix(layout, strict=True)) as prefix:
+        with self._labelled(self.prefix(layout, strict=True) if self.alone else self.short_prefix(layout)) as prefix:
             effect = Effect.WRITES_AND_COMMITS if guard else Effect.WRITES
             reply, *ended = yield from self.requesting([prefix + write.text, *ending], effect, check)
         self.whole.pinned.pin(layout.table)
@@ -374,12 +376,12 @@ class Branch(LoggedTransaction):
         self._plain_indexes.clear()
         super().rollback_to(name)
 
-    def committing(self) -> Steps[None]:
-        """Commit, or raise the reason why that has failed or may have failed."""
+    def committing(self, *stamp: str) -> Steps[None]:
+        """Commit, or raise the reason why that has failed or may have failed. `stamp` replaces the connection's own."""
         if not self.is_open:
             raise error("TRANSACTION_LOST")
         if self.begun:
-            yield from self._committing()
+            yield from self._committing(*stamp)
         self._end_local("COMMIT")
 
     def _end_local(self, statement: str) -> None:

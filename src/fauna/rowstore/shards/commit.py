@@ -1,9 +1,10 @@
 """The commit of a transaction that has written several shards, by the state machine of `txn.two_phase`.
 
-    prepare  the commit shard inserts the decision row; each other branch has its redo rows committed by a second connection,
-             deletes them in its own transaction, and locks the barrier
-    decide   the commit shard commits
-    commit   the other branches commit; one that has lost its connection is repeated from its redo rows
+    1. all branches at once: insert the decision row or a marker, and lock the clock. The check for orphans runs beside them
+    2. all but the commit shard at once: a second connection commits the redo rows
+    3. the same branches in shard order, which readers keep too: delete those rows, and lock the barrier
+    4. the commit shard commits, which is the decision
+    5. the others at once: commit. One that has lost its connection is repeated from its redo rows
 
 The client is answered after the last step, so that its next statement sees the transaction on any shard.
 """
@@ -11,8 +12,9 @@ The client is answered after the last step, so that its next statement sees the 
 from __future__ import annotations
 
 import logging
-from collections import deque
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
 from typing import Final
 
 from fauna.cluster.chain.stamp import CommitStamp
@@ -21,11 +23,11 @@ from fauna.rowstore.server import Effect
 from fauna.rowstore.shards import redo_rows
 from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
 from fauna.rowstore.shards.branch import Branch
-from fauna.rowstore.shards.commit_time import common_stamps
+from fauna.rowstore.shards.commit_time import Clock, common_stamps, reading_clock
 from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.recovery import Recovery, new_gtrid
 from fauna.rowstore.shards.schema import DECISIONS
-from fauna.rowstore.steps import MAY_BLOCK, Steps
+from fauna.rowstore.steps import MAY_BLOCK, Steps, all_of
 from fauna.txn import two_phase
 
 log = logging.getLogger("fauna")
@@ -43,26 +45,31 @@ class TwoPhaseCommit:
     def __init__(self, shards: Shards, recovery: Recovery, writers: Sequence[Branch]) -> None:
         self._shards = shards
         self._recovery = recovery
-        self._branches = {branch.shard: branch for branch in writers}
+        self._branches = {branch.shard: branch for branch in sorted(writers, key=lambda branch: branch.shard)}
         self._home = max(writers, key=lambda branch: branch.redo.characters)
         self._gtrid = new_gtrid(self._home.shard)
         self._unfinished: set[int] = set()  # the shards that may have redo rows
+        self._clocks: dict[int, Clock | None] = {}
         self._stamps: dict[int, CommitStamp] = {}
         self._answer: two_phase.Answer | None = None
 
-    def running(self) -> Steps[None]:
-        """End all branches, and raise the client's error if the transaction is not known to be committed."""
-        state, actions = two_phase.begin(self._gtrid, self._branches)
-        home = two_phase.Prepare(self._gtrid, self._home.shard)
-        waiting = deque(sorted(actions, key=lambda action: action != home))
-        while waiting:
-            action = waiting.popleft()
-            if isinstance(action, two_phase.Prepare) and state.phase is not two_phase.Phase.PREPARING:
-                continue
-            event = yield from self._perform(action)
-            if event is not None:
-                state, actions = two_phase.step(state, event)
-                waiting += actions
+    def running(self, checking: Steps[None]) -> Steps[None]:
+        """End all branches, and raise the client's error if the transaction is not known to be committed.
+
+        checking  raises unless the transaction may commit; it may roll the branches back after MAY_BLOCK"""
+        state, _ = two_phase.begin(self._gtrid, self._branches)
+        events: list[two_phase.Event | None] = [two_phase.Prepared(shard) for shard in self._branches]
+        try:
+            yield from self._preparing(checking)
+        except SqlError as problem:
+            events = [two_phase.Refused(self._home.shard, problem)]
+        while events:
+            actions: list[two_phase.Action] = []
+            for event in events:
+                if event is not None:
+                    state, due = two_phase.step(state, event)
+                    actions += due
+            events = yield from all_of([self._perform(action) for action in actions])
         assert self._answer is not None
         if self._answer.error is not None:
             raise self._answer.error
@@ -79,8 +86,6 @@ class TwoPhaseCommit:
 
     def _perform(self, action: two_phase.Action) -> Steps[two_phase.Event | None]:
         match action:
-            case two_phase.Prepare(_, shard):
-                return (yield from self._prepare(self._branches[shard]))
             case two_phase.Decide():
                 return (yield from self._decide())
             case two_phase.Settle():
@@ -96,45 +101,58 @@ class TwoPhaseCommit:
                 self._answer = action
         return None  # `Recovery.sweep` forgets decisions
 
-    def _prepare(self, branch: Branch) -> Steps[two_phase.Event]:
-        gtrid = self._gtrid
-        try:
-            insert = f"INSERT INTO {DECISIONS} VALUES ('{gtrid}')" if branch is self._home else redo_rows.marker(gtrid)
-            if branch is self._home and branch.server.author is not None:
-                controls = {shard: each.controlling for shard, each in self._branches.items()}
-                own = {shard: each.server.stamp() for shard, each in self._branches.items()}
-                self._stamps = yield from common_stamps(gtrid, own, controls)
-            stamp = [self._stamps[branch.shard].savepoint()] if self._stamps else []
-            branch.restore_after_end(_ALLOW_IDLING)
-            yield from branch.controlling(_LIMIT_IDLING, insert, *stamp, effect=Effect.WRITES)
-            if branch is not self._home:
-                yield from self._store_redo(branch)
-        except SqlError as problem:
-            branch.server.abandon()  # the settings may not be restored otherwise
-            if problem.errno == LOCK_WAIT_TIMEOUT:
-                problem = error("ROLLED_BACK_ON_SHARDS", f"a long query has held the barrier of shard {branch.shard}")
-            elif problem.errno == _OUTCOME_UNKNOWN:  # of the redo rows, which count for nothing without a decision
-                problem = error("TRANSACTION_LOST")
-            return two_phase.Refused(branch.shard, problem)
-        return two_phase.Prepared(branch.shard)
-
-    def _store_redo(self, branch: Branch) -> Steps[None]:
-        """Commit the redo rows. The branch's next request proves that it has kept its locks until they were visible."""
-        if branch.redo.characters > _SHORT_LOG_CHARACTERS:
+    def _preparing(self, checking: Steps[None]) -> Steps[None]:
+        # Each branch makes one request here and is resumed first, so none is under way if `checking` rolls back.
+        yield from all_of([*map(self._marking, self._branches.values()), checking])
+        for branch in [self._branches[shard] for shard, clock in self._clocks.items() if clock is None]:
+            with _refusing(branch):
+                yield from branch.controlling(*self._marks(branch), effect=Effect.WRITES)
+        if self._clocks:
+            controls = {shard: each.controlling for shard, each in self._branches.items()}
+            own = {shard: each.server.stamp() for shard, each in self._branches.items()}
+            self._stamps = yield from common_stamps(self._gtrid, own, self._clocks, controls)
+        others = [branch for branch in self._branches.values() if branch is not self._home]
+        if sum([branch.redo.characters for branch in others]) > _SHORT_LOG_CHARACTERS:
             yield MAY_BLOCK
-        gtrid, parts = self._gtrid, branch.redo.parts()
+        counts = yield from all_of([self._storing_redo(branch) for branch in others])
+        for branch, count in zip(others, counts, strict=True):
+            with _refusing(branch):
+                # This request also proves that the branch has kept its locks until its redo rows were visible.
+                deletes = redo_rows.deletes(self._gtrid, count)
+                replies = yield from branch.controlling(*deletes, redo_rows.LOCK_BARRIER, effect=Effect.WRITES)
+                if any(reply.affected != 1 for reply in replies[:-1]):
+                    raise error("TRANSACTION_LOST")
+
+    def _marking(self, branch: Branch) -> Steps[None]:
+        statements = self._marks(branch)
+        branch.restore_after_end(_ALLOW_IDLING)
+        with _refusing(branch):
+            if self._home.server.author is None:
+                yield from branch.controlling(*statements, effect=Effect.WRITES)
+            else:
+                self._clocks[branch.shard] = yield from reading_clock(
+                    partial(branch.controlling, effect=Effect.WRITES), *statements
+                )
+
+    def _marks(self, branch: Branch) -> tuple[str, str]:
+        is_home = branch is self._home
+        return _LIMIT_IDLING, f"INSERT INTO {DECISIONS} VALUES ('{self._gtrid}')" if is_home else redo_rows.marker(self._gtrid)
+
+    def _storing_redo(self, branch: Branch) -> Steps[int]:
+        """Commit the redo rows, and return their number."""
+        parts = branch.redo.parts()
         self._unfinished.add(branch.shard)
         comment = self._stamps[branch.shard].comment() if self._stamps else ""
-        yield from redo_rows.storing(self._shards, branch.shard, gtrid, parts, comment)
-        replies = yield from branch.controlling(
-            *redo_rows.deletes(gtrid, len(parts)), redo_rows.LOCK_BARRIER, effect=Effect.WRITES
-        )
-        if any(reply.affected != 1 for reply in replies[:-1]):
-            raise error("TRANSACTION_LOST")
+        with _refusing(branch):
+            yield from redo_rows.storing(self._shards, branch.shard, self._gtrid, parts, comment)
+        return len(parts)
+
+    def _stamp_of(self, branch: Branch) -> list[str]:
+        return [self._stamps[branch.shard].savepoint()] if self._stamps else []
 
     def _decide(self) -> Steps[two_phase.Event]:
         try:
-            yield from self._home.committing()
+            yield from self._home.committing(*self._stamp_of(self._home))
         except SqlError as problem:
             return two_phase.DecisionFailed(problem) if problem.errno == _DEADLOCK else two_phase.DecisionUnknown(problem)
         return two_phase.Decided()
@@ -153,8 +171,22 @@ class TwoPhaseCommit:
     def _commit(self, branch: Branch) -> Steps[two_phase.Event]:
         if branch is not self._home:
             try:
-                yield from branch.committing()
+                yield from branch.committing(*self._stamp_of(branch))
             except SqlError as problem:
                 return two_phase.ShardLost(branch.shard, problem)
             self._unfinished.discard(branch.shard)
         return two_phase.Committed(branch.shard)
+
+
+@contextmanager
+def _refusing(branch: Branch) -> Iterator[None]:
+    """Turn the failure of a branch's preparation into the client's error."""
+    try:
+        yield
+    except SqlError as problem:
+        branch.server.abandon()  # the settings may not be restored otherwise
+        if problem.errno == LOCK_WAIT_TIMEOUT:
+            raise error("ROLLED_BACK_ON_SHARDS", f"a long query has held the barrier of shard {branch.shard}") from None
+        if problem.errno == _OUTCOME_UNKNOWN:  # of the redo rows, which count for nothing without a decision
+            raise error("TRANSACTION_LOST") from None
+        raise

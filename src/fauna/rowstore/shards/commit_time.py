@@ -1,6 +1,7 @@
 """The one commit time of a transaction on several shards, for the cluster's chain.
 
 Each branch takes a shared lock on its shard's clock, so no tick can close a later time before the branch has ended.
+The branches do so at once. If two commits and two ticks ever wait in a circle, a tick gives up after a second and is repeated.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ import time
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from functools import partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from fauna.cluster.chain.schema import CLOCK, SKEW_US_MAX
 from fauna.cluster.chain.stamp import CommitStamp
@@ -26,23 +27,43 @@ _POSITION: Final = "SET STATEMENT time_zone = '+00:00' FOR SELECT @@gtid_binlog_
 _LOCK: Final = f"SELECT closed FROM {CLOCK} WHERE id = 1 LIMIT 1 LOCK IN SHARE MODE WAIT 10"
 
 
-def common_stamps(
-    gtrid: str, own: Mapping[int, CommitStamp], branches: Mapping[int, Callable[..., Steps[list[Reply]]]]
-) -> Steps[dict[int, CommitStamp]]:
-    """Return each shard's `own` stamp with the common time.
+Run = Callable[..., Steps[list[Reply]]]
+"""A function that runs statements in a branch, which must hold all its row locks."""
 
-    A branch, which must hold all its row locks, is given as a function that runs statements."""
+
+class Clock(NamedTuple):
+    """A shard's closed time, its primary's time, and the GTID number at the end of its binlog."""
+
+    closed_us: int
+    now_us: int
+    position: int
+
+
+def reading_clock(run: Run, *then: str) -> Steps[Clock | None]:
+    """Lock and read a shard's clock, and run `then`, in one request. After None, the caller must run `then` itself."""
+    try:
+        clock, logged, *_ = yield from run(_LOCK, _POSITION, *then)
+    except SqlError as problem:
+        if problem.errno not in _WITHOUT_CLOCK:
+            raise
+        return None
+    return _clock_of(clock, logged)
+
+
+def _clock_of(clock: Reply, logged: Reply) -> Clock:
+    position, now_s = logged.rows[0]
+    closed_us = max([int(row[0] or 0) for row in clock.rows], default=0)
+    return Clock(closed_us, int(float(now_s or 0) * 1e6), position_of((position or b"").decode()))
+
+
+def common_stamps(
+    gtrid: str, own: Mapping[int, CommitStamp], clocks: Mapping[int, Clock | None], branches: Mapping[int, Run]
+) -> Steps[dict[int, CommitStamp]]:
+    """Return each shard's `own` stamp with the common time. Only a shard without a clock gets a request."""
     closed_us, server_us, positions = 0, 0, {}
-    for shard in sorted(branches):
-        try:
-            clock, logged = yield from branches[shard](_LOCK, _POSITION)
-        except SqlError as problem:
-            if problem.errno not in _WITHOUT_CLOCK:
-                raise
-            clock, (logged,) = Reply(), (yield from branches[shard](_POSITION))
-        closed_us = max([closed_us, *[int(row[0] or 0) for row in clock.rows]])
-        positions[shard] = position_of((logged.rows[0][0] or b"").decode())
-        server_us = max(server_us, int(float(logged.rows[0][1] or 0) * 1e6))
+    for shard in sorted(clocks):
+        clock = clocks[shard] or _clock_of(Reply(), (yield from branches[shard](_POSITION))[0])
+        closed_us, server_us, positions[shard] = max(closed_us, clock.closed_us), max(server_us, clock.now_us), clock.position
     now_us = time.time_ns() // 1000
     time_us = max(now_us if abs(now_us - server_us) <= SKEW_US_MAX else server_us, closed_us + 1)
     return {
@@ -59,7 +80,8 @@ def announce_commit(shards: Shards, gtrid: str, own: Mapping[int, CommitStamp]) 
         servers = {shard: stack.enter_context(shards.admin_connection(shard)) for shard in own}
         for server in servers.values():
             ask(server, "START TRANSACTION")
-        stamps = finish(common_stamps(gtrid, own, {shard: partial(asking, each) for shard, each in servers.items()}))
+        runs = {shard: partial(asking, servers[shard]) for shard in sorted(servers)}
+        stamps = finish(common_stamps(gtrid, own, {shard: finish(reading_clock(run)) for shard, run in runs.items()}, runs))
         for shard, stamp in stamps.items():
             row = f"FROM {REDO} WHERE gtrid = '{gtrid}' AND part"
             insert = f"INSERT INTO {REDO} SELECT gtrid, -1, '' {row} = 0 LOCK IN SHARE MODE"

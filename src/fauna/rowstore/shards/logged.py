@@ -13,6 +13,7 @@ from fauna.rowstore.statements import Transaction
 from fauna.rowstore.steps import Steps
 
 _FOR_RECOVERY: Final = {"max_statement_time": 0, "innodb_snapshot_isolation": 0, "innodb_lock_wait_timeout": 50}
+_OF_ONE_STATEMENT: Final = ("innodb_snapshot_isolation", "max_statement_time")
 
 
 class LoggedTransaction(Transaction):
@@ -25,6 +26,15 @@ class LoggedTransaction(Transaction):
     def log(self, layout: Layout, statements: Sequence[str], affected: int, *, strict: bool) -> None:
         prefix = self.prefix(layout, statements, strict=strict, **_FOR_RECOVERY)
         self.redo.add(self._applied, Batch(prefix, [*statements], affected))
+
+    def short_prefix(self, layout: Layout) -> str:
+        """Return the prefix of a write by key, which must be the next request, and leave its other settings to the connection.
+
+        MariaDB would parse them for each statement, and copy them to the binlog."""
+        values = self.settings_for(layout, strict=True)
+        own = [f"{name}={values.pop(name)}" for name in _OF_ONE_STATEMENT]
+        self.server.assume({**values, "sql_safe_updates": 0})
+        return f"SET STATEMENT {', '.join(own)} FOR "
 
     def rollback_to(self, name: str | None) -> None:
         applied = self._savepoints[self._position(name)].applied

@@ -413,11 +413,11 @@ class ShardedTransaction:
         try:
             if len(writers) == 1 and not self.alone and (guard := self._guard(writers[0])):
                 yield from writers[0].committing_after(guard)
-            if not any(branch.has_committed for branch in writers):
+            if commit is not None:
+                yield from commit.running(self._validating())
+            elif not any(branch.has_committed for branch in writers):
                 yield from self._validating()
-                if commit is not None:
-                    yield from commit.running()
-                elif writers:
+                if writers:
                     yield from writers[0].committing()
             yield from self._ending("COMMIT")
         except Exception:
