@@ -157,7 +157,10 @@ class ColumnRef(Typed):
 
 @immutable
 class Op(Typed):
-    """An operator or function call.  name: identifies it for rewrite rules; operation: what the engine computes."""
+    """An operator or function call.  name: identifies it for rewrite rules; operation: what the engine computes.
+
+    branch_scales  of a choice between exact numbers of different scales: that of each, which a text column keeps
+    """
 
     name: str
     args: tuple[Typed, ...]
@@ -165,6 +168,7 @@ class Op(Typed):
     extra_scale: int = 0
     deterministic: bool = True
     implicit: bool = False
+    branch_scales: tuple[int, ...] = ()
 
 
 @immutable

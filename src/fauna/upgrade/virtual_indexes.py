@@ -22,7 +22,7 @@ from fauna.shard.statement_thread import leniently
 
 log = logging.getLogger(__name__)
 
-FUNCTIONS_REVISION: Final = 20
+FUNCTIONS_REVISION: Final = 21
 """Increase this number with every change to the result of a deterministic SQL function or conversion."""
 _PROBLEMS_MAX: Final = 10
 _CANDIDATES: Final = """

@@ -29,6 +29,7 @@ from fauna.sql.bind.expressions.extracted import scalar_to_store
 from fauna.sql.bind.expressions.forms import form_of, in_form, is_column
 from fauna.sql.bind.expressions.instants import instant_or_datetime, instant_to_store
 from fauna.sql.bind.expressions.long_decimals import with_all_decimals
+from fauna.sql.bind.expressions.unify import as_chosen_text
 from fauna.sql.bind.security.hashed import stored_hash
 from fauna.sql.bind.table_columns import table_columns
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
@@ -101,6 +102,8 @@ def _as_read_for(context: BindContext, node: Typed, target: SqlType) -> Typed:
         node = hex_to_store(node)
     if target.kind in NUMERIC or target.kind in TEMPORAL:
         node = scalar_to_store(node)
+    elif target.kind in (Kind.CHAR, Kind.VARCHAR):
+        node = as_chosen_text(node, context.scope.collation)
     if is_stored_as_shown(node.type, target) and (is_column(node) or isinstance(node, Slot) and node.declared):
         node = to_bytes(node) if node.type.kind is Kind.BIT else to_text(node, context.scope.collation)
     node = as_selected(node, node, target)

@@ -82,7 +82,7 @@ from fauna.sql.bind.expressions.merge import (
 from fauna.sql.bind.expressions.names import as_stored
 from fauna.sql.bind.expressions.operators import arithmetic, bitwise, comparable, compare, integer_of
 from fauna.sql.bind.expressions.rounding_digits import constant_digits
-from fauna.sql.bind.expressions.unify import chosen_type, unified, unified_unrounded
+from fauna.sql.bind.expressions.unify import chosen_type, unified, unified_unrounded, with_branch_scales
 from fauna.sql.bind.expressions.varying_fraction import with_varying_fraction
 from fauna.sql.bind.expressions.volatile import evaluated_once
 from fauna.sql.bind.expressions.years import as_plain_number, cast_to_year
@@ -505,7 +505,8 @@ _SESSION_TYPES: dict[str, SqlType] = {
 def _if(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     values, sql_type, extra = unified_unrounded(binder.context, args[1:], "if")
     condition = to_boolean(args[0])
-    return Op(sql_type, values[0].nullable or values[1].nullable, "IF", (condition, *values), Native("IF"), extra)
+    choice = Op(sql_type, values[0].nullable or values[1].nullable, "IF", (condition, *values), Native("IF"), extra)
+    return with_branch_scales(choice, args[1:])
 
 
 def _coalesce(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
@@ -513,7 +514,7 @@ def _coalesce(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     nullable = all(v.nullable for v in values)
     if len(values) == 1:
         return args[0] if extra else values[0]
-    return Op(sql_type, nullable, "COALESCE", tuple(values), Native("COALESCE"), extra)
+    return with_branch_scales(Op(sql_type, nullable, "COALESCE", tuple(values), Native("COALESCE"), extra), args)
 
 
 def _nullif(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:

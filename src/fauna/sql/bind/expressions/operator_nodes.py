@@ -27,7 +27,7 @@ from fauna.sql.bind.expressions.operators import (
     not_,
 )
 from fauna.sql.bind.expressions.row_values import row_comparison
-from fauna.sql.bind.expressions.unify import unified_unrounded
+from fauna.sql.bind.expressions.unify import unified_unrounded, with_branch_scales
 from fauna.sql.bind.expressions.volatile import evaluated_once
 from fauna.sql.bind.expressions.years import as_plain_number
 from fauna.sql.bind.security.hashed import hidden, must_not_have
@@ -170,9 +170,9 @@ def _case(binder: Binder, node: ast.Case, operand: Typed | None) -> Typed:
     else:
         compared = _in_common_collation(binder, without_json_type(operand), whens)
         conditions = [_case_equals(binder, compared, when) for when in whens]
-    values = [binder.scalar(then) for _, then in node.whens]
+    branches = [binder.scalar(then) for _, then in node.whens]
     if node.default is not None:
-        values.append(binder.scalar(node.default))
-    values, sql_type, extra = unified_unrounded(binder.context, values, "CASE")
+        branches.append(binder.scalar(node.default))
+    values, sql_type, extra = unified_unrounded(binder.context, branches, "CASE")
     nullable = node.default is None or any(v.nullable for v in values)
-    return Op(sql_type, nullable, "CASE", (*conditions, *values), Case(), extra)
+    return with_branch_scales(Op(sql_type, nullable, "CASE", (*conditions, *values), Case(), extra), branches)

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from fauna.catalog.charsets import charset_of
-from fauna.ir.expressions import Typed, extra_scale, runtime_scale
+from fauna.ir.expressions import Op, Typed, extra_scale, runtime_scale
+from fauna.nodes import replace
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.coerce import (
     coercible_as_text,
@@ -83,6 +84,26 @@ def unified_unrounded(context: BindContext, values: list[Typed], operation: str)
     carrier = decimal_type(target.length - target.scale + scale, scale, wide=wide)
     exact = [v if v.type.kind is Kind.NULL else rescaled(v, scale, carrier) for v in values]
     return exact, target.with_(wide=wide), scale - target.scale
+
+
+def with_branch_scales(choice: Op, branches: list[Typed]) -> Op:
+    """Record the scales of the values that a choice has unified.  They are its last arguments."""
+    if choice.type.kind is not Kind.DECIMAL or choice.extra_scale:
+        return choice
+    scales = tuple([choice.type.scale if each.type.kind is Kind.NULL else runtime_scale(each) for each in branches])
+    return replace(choice, branch_scales=scales) if min(scales) < choice.type.scale else choice
+
+
+def as_chosen_text(node: Typed, collation: str) -> Typed:
+    """Return a choice between exact numbers as a text column stores it: each branch has its own decimal places."""
+    if not (isinstance(node, Op) and node.branch_scales and node.type.kind is Kind.DECIMAL):
+        return node
+    first, text_type = len(node.args) - len(node.branch_scales), to_text(node, collation).type
+    texts = [
+        each if each.type.kind is Kind.NULL else retyped(to_text(rescaled(each, scale, node.type), collation), text_type)
+        for each, scale in zip(node.args[first:], node.branch_scales, strict=True)
+    ]
+    return replace(node, type=text_type, args=(*node.args[:first], *texts), branch_scales=())
 
 
 def unify(value: Typed, target: SqlType) -> Typed:
