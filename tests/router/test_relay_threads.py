@@ -54,7 +54,8 @@ def conversation(node, seed, capabilities):
         def execute():
             number, key = rng.choice(numbers), rng.randrange(100)
             values = {TINY: bytes([key]), LONGLONG: struct.pack("<q", key), STRING: b"\2%02d" % key}
-            types = rng.choice([*values, told[number], told[number]]) or TINY
+            same = told[number] if told[number] in (TINY, LONGLONG) else TINY
+            types = STRING if rng.random() < 0.01 else rng.choice([TINY, LONGLONG, same, same])
             again, told[number] = types == told[number], types
             return client.execute(number, values[types], b"" if again else types)
 
@@ -64,7 +65,7 @@ def conversation(node, seed, capabilities):
 
         usual = (
             BY_KEY, ADDS, "SELECT id, wide FROM t WHERE id < {}", "INSERT INTO t (n, wide) VALUES ({}, 'ü;')", "BEGIN", "COMMIT",
-            "SELECT n + 'x' FROM t WHERE id = {}", "ROLLBACK", "COMMIT",
+            "SELECT n / 0 FROM t WHERE id = {}", "ROLLBACK", "COMMIT",
         )  # fmt: skip
         rare = (
             "SELECT id, wide FROM t WHERE id < 9{}", "INSERT INTO t (n, wide) VALUES ({}, '" + "y" * 1001 + "')", "SHOW WARNINGS",

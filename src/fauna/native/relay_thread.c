@@ -69,12 +69,24 @@ static PyTypeObject *RelayOffloadType;
 /* Return the offset of the byte that says whether parameter types follow. */
 static size_t types_flag_at(const Relayed *statement) { return EXECUTE_HEAD_BYTES + (statement->types.size / 2 + 7) / 8; }
 
+/* TINY, SHORT, LONG or LONGLONG: some drivers choose among them by the value. */
+static int is_integer_type(unsigned char code) { return (code >= 1 && code <= 3) || code == 8; }
+
+/* Return whether the verdict that lets the statement pass through also holds for these parameter types. */
+static int has_judged_types(const Relayed *statement, const unsigned char *sent) {
+  const unsigned char *known = (const unsigned char *)statement->types.data;
+  for (size_t i = 0; i < statement->types.size; i += 2)
+    if (sent[i + 1] != known[i + 1] || (sent[i] != known[i] && !(is_integer_type(sent[i]) && is_integer_type(known[i])))) return 0;
+  return 1;
+}
+
 static int is_relayed(const Relayed *statement, const unsigned char *payload, size_t size) {
   if (statement->template_size)
     return payload[0] == COM_QUERY && text_fits(statement->template, (size_t)statement->template_size, (const char *)payload + 1, size - 1);
   size_t at = types_flag_at(statement);
   if (statement_executed(payload, size) != statement->id) return 0;
-  return !statement->types.size || (size > at && (payload[at] == 0 || (payload[at] == 1 && size > at + statement->types.size)));
+  if (!statement->types.size || (size > at && payload[at] == 0)) return 1;
+  return size > at + statement->types.size && payload[at] == 1 && has_judged_types(statement, payload + at + 1);
 }
 
 static Relayed *statement_of(RelayOffload *self, const unsigned char *payload, size_t size) {
