@@ -139,7 +139,7 @@ def test_the_nodes_are_compared_under_write_load(bank: Bank) -> None:
     replica = min(bank.nodes.running.keys() - {primary})
     with bank.nodes.client() as client:
         client.query("CREATE DATABASE odd")
-        client.query("CREATE TABLE odd.keyless (a INT, b BLOB, place POINT, v DOUBLE AS (RAND()) VIRTUAL)")
+        client.query("CREATE TABLE odd.keyless (a INT, b BLOB, place POINT)")
         client.query("INSERT INTO odd.keyless (a, place) VALUES (1, POINT(1, 2))")
     found = until(lambda: len(found := findings()) == 3 and found, what="all nodes are compared")
     assert [(each.check, each.state) for each in found] == [("connections", "ok"), ("keys", "warning"), ("consistency", "ok")]

@@ -119,6 +119,22 @@ CLUSTER_SHARDS: Differences = {
         ("SELECT k, id FROM t ORDER BY k", 2): "ALTER TABLE numbers rows by their hidden key",
     },
 }
+# Scripts with a generated column or CHECK outside the allow-list. On a cluster they count up to its refusal.
+UNLISTED_DEFINITIONS = frozenset({
+    "character_sets/stored_cast_on_binary_connection",
+    "ddl/expression_settings",
+    "ddl/generated_date_parts",
+    "ddl/nul_in_expressions",
+    "literals/bytes_as_numbers",
+    "partitions/moving",
+    "query/enum_results_and_rollup_markers",
+    "routines/addresses_into_binary_variables",
+    "types/declared_types_in_definitions",
+    "types/declared_types_passed_on",
+    "types/displayed_text_in_variables",
+    "types/timestamp_in_zone",
+    "write/upsert_generated_values",
+})  # fmt: skip
 # Scripts that are not run.
 NOT_ON_SHARDS = {
     "write/generated_child_keys": "a foreign key of generated columns is error 1235 on several shards",
@@ -165,4 +181,7 @@ def check_query_node(node: Server, name: str, *known: Differences, shards: int =
     recorded = {statement.line: statement.expected for statement in script.load(name).statements}
     found = run.differences(node, script.load(name), shards=shards)
     unexpected = [each for each in found if not run.same(recorded[each.line], each.actual) and each.line not in different]
+    if name in UNLISTED_DEFINITIONS:
+        refused = next(each.line for each in unexpected if "1235" in str(each.actual))
+        unexpected = [each for each in unexpected if each.line < refused]
     assert not unexpected, "\n\n".join(map(str, unexpected[:8]))

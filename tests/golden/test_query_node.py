@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from tests.golden import run, script
-from tests.golden.deployments import PLANNED, QUERY_NODE, check_query_node, different_lines
+from tests.golden.deployments import PLANNED, QUERY_NODE, UNLISTED_DEFINITIONS, check_query_node, different_lines
 from tests.golden.sampling import sampled
 from tests.harness import NotAvailable, Server, faunadb, mariadb
 from tests.router.cluster import Cluster, cluster
@@ -67,7 +67,7 @@ def ordinary_answers(server: Server, name: str) -> dict[int, str]:
 
 @pytest.mark.long
 @pytest.mark.parametrize("planned", [False, True], ids=["routed", "planned"])
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", [name for name in NAMES if name not in UNLISTED_DEFINITIONS])
 def test_script_as_an_ordinary_account(node: Server, _standalone: Server, name: str, planned: bool) -> None:
     """Each answer is the one that root gets, or that this account gets from a standalone server."""
     different = different_lines(name, QUERY_NODE, PLANNED if planned else {})

@@ -23,6 +23,9 @@ from tests.harness.server import PASSWORD, Server, free_port
 from tests.router.fake_proxy import TestBackend
 from tests.router.shards.support import until
 
+INHERITED = "COMMENT 'inherited'"
+"""The table option with which a test's query node accepts unlisted generated columns and checks, as earlier releases did."""
+
 
 class FakeGroup:
     """A MariaDB server and its fake proxy, whose `slam` and `open_again` simulate a failover."""

@@ -8,6 +8,7 @@ import pymysql
 import pytest
 
 from tests.harness.statements import errno
+from tests.router.cluster import INHERITED
 from tests.router.shards.support import run, until
 
 BERLIN = "CONVERT_TZ(d, '+00:00', 'Europe/Berlin')"
@@ -79,7 +80,8 @@ def test_a_locked_table_can_use_the_sequence_of_its_default(client):
 
 
 def test_a_copying_alter_computes_expressions_in_the_sessions_zone(client):
-    run(client, "SET time_zone = '+09:00'", "CREATE TABLE z (id INT PRIMARY KEY, at TIMESTAMP, h INT AS (HOUR(at)) STORED)")
+    run(client, "SET time_zone = '+09:00'")
+    run(client, f"CREATE TABLE z (id INT PRIMARY KEY, at TIMESTAMP, h INT AS (HOUR(at)) STORED) {INHERITED}")
     run(client, "INSERT INTO z (id, at) VALUES (1, '2024-01-02 03:00:00')", "ALTER TABLE z ADD CHECK (DAY(at) = 2)")
     assert run(client, "ALTER TABLE z MODIFY id BIGINT", "SELECT h FROM z") == [(3,)]
 
@@ -234,8 +236,7 @@ def test_a_filled_column_must_meet_its_own_check(client, column):
 
 @pytest.mark.parametrize(
     "change",
-    ["ADD x INT DEFAULT (NEXTVAL(s)), ADD y INT DEFAULT (x * 2)", "ADD x CHAR(36) DEFAULT UUID(), ADD y CHAR(36) DEFAULT (x)",
-     "ADD x CHAR(36) DEFAULT UUID(), PAGE_COMPRESSED = 1, ADD y INT DEFAULT (COLUMN_EXISTS(COLUMN_CREATE('a', 1), 'a'))"],
+    ["ADD x INT DEFAULT (NEXTVAL(s)), ADD y INT DEFAULT (x * 2)", "ADD x CHAR(36) DEFAULT UUID(), ADD y CHAR(36) DEFAULT (x)"],
 )  # fmt: skip
 def test_a_random_default_never_reaches_the_replicas_as_a_statement(client, change):
     run(client, "CREATE SEQUENCE s")

@@ -105,12 +105,7 @@ def test_a_node_needs_the_clusters_master_key(nodes: Nodes, pair: Pair) -> None:
 def test_what_mariadb_could_do_only_with_the_keys_is_refused(pair: Pair) -> None:
     run(pair[0], "CREATE TABLE h (id INT PRIMARY KEY, x INT ENCRYPTED) PARTITION BY HASH (id) PARTITIONS 2")
     run(pair[0], "CREATE TABLE e (id INT PRIMARY KEY, x INT ENCRYPTED)")
-    run(pair[0], "CREATE TABLE n (b BLOB)", "CREATE TRIGGER n BEFORE INSERT ON n FOR EACH ROW SET NEW.b = COLUMN_CREATE('a', 1)")
-    run(pair[0], "CREATE PROCEDURE early() INSERT INTO late VALUES (1, COLUMN_CREATE('a', 1))")
-    run(pair[0], "CREATE TABLE late (id INT PRIMARY KEY, x BLOB ENCRYPTED)")
     for text in (
-        "CALL early()",
-        "ALTER TABLE n ADD x INT ENCRYPTED",
         "CREATE TABLE u (n INT ENCRYPTED CHECK (n > 0))",
         "ALTER TABLE p ADD CHECK (finding <> '')",
         "CREATE TABLE u (id INT PRIMARY KEY, n INT ENCRYPTED, FOREIGN KEY (id) REFERENCES p (id) ON UPDATE CASCADE)",

@@ -6,16 +6,6 @@ from fauna.cli import main
 from tests.importing.sources import uri
 
 
-def test_a_pass_through_table_keeps_its_defaults_and_collation(group, tmp_path) -> None:
-    group.node.query(
-        "CREATE TABLE relay.t (o CHAR(1) COLLATE utf16_uca1400_ai_ci, z VARCHAR(4) DEFAULT '😀') COLLATE utf8mb4_bin"
-    )
-    assert main(["export", "--uri", uri(group.node, "relay"), "-o", str(tmp_path / "t.sql")]) == 0
-    assert "DEFAULT '😀'" in (tmp_path / "t.sql").read_text(encoding="utf-8")
-    query = "SELECT collation_name FROM information_schema.columns WHERE table_schema = 'relay' AND column_name = 'z'"
-    assert group.node.query(query) == (("utf8mb4_bin",),)
-
-
 def test_regexp_as_mysql_prints_it(group, tmp_path) -> None:
     path = tmp_path / "t.sql"
     path.write_text(

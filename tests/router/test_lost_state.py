@@ -28,7 +28,6 @@ PARENTS = "CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, v INT UNIQUE)"
         (["ANALYZE INSERT INTO p (v) VALUES (2)"], LOST),
         (["INSERT INTO p (v) VALUES (2), (1)"], LOST),
         (["LOAD DATA LOCAL INFILE '{file}' INTO TABLE p (v)"], LOST),
-        (["CALL on_server()"], LOST),
         (["INSERT INTO c VALUES (1) RETURNING a", "INSERT INTO c VALUES (1)"], [(1,)]),
         (["SELECT LAST_INSERT_ID(7) FROM p"], [(7,)]),
         (["INSERT INTO p VALUES (50, @unset)", "INSERT IGNORE INTO p (v) VALUES (1)"], [(1,)]),
@@ -37,7 +36,6 @@ PARENTS = "CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, v INT UNIQUE)"
 def test_the_insert_id_is_right_or_lost(group, client, tmp_path, statements, expected):
     (tmp_path / "rows").write_text("2\n")
     run(client, PARENTS, "CREATE TABLE c (a INT PRIMARY KEY)")
-    run(client, "CREATE PROCEDURE on_server() INSERT INTO p (v) VALUES (LENGTH(COLUMN_CREATE('a', 1)))")
     with group.node.connect(database="relay", local_infile=True) as session:
         run(session, "INSERT INTO p (v) VALUES (1)")
         for statement in statements:
@@ -133,13 +131,6 @@ def test_a_failover_during_create_select_leaves_all_rows_or_no_table(group, clie
         fail_over(group)
     expected = {1213: [1146], 1180: [1146, [(1,)]]}[created.result()] if created.result() else [[(1,)]]
     assert answer(client, "SELECT * FROM copy") in expected
-
-
-def test_a_transaction_that_mariadbs_procedure_commits_has_ended(client):
-    run(client, PARENTS, "CREATE PROCEDURE on_server() BEGIN DO COLUMN_CREATE('a', 1); COMMIT; END", "SET @zero = 0")
-    run(client, "BEGIN", "INSERT INTO p (v) VALUES (1 + @zero)", "CALL on_server()")
-    assert errno(client, "INSERT INTO p (v) VALUES (2 + @zero), (3), (1)") == 1062
-    assert run(client, "SELECT v, @@in_transaction FROM p") == [(1, 0)]
 
 
 @pytest.mark.parametrize("loses_connection", [True, False])

@@ -675,7 +675,8 @@ def test_a_key_whose_hash_is_unknown_is_refused(client):
     run(client, "INSERT INTO t VALUES (1), (2), (3), (4)")
     assert len(run(client, "SELECT * FROM t PARTITION (p0, p1)")) == 4
     assert errno(client, "SELECT *, @a FROM t PARTITION (p0)") == 1235
-    copied = run(client, "CREATE TABLE archive SELECT * FROM t PARTITION (p1)", "SELECT * FROM archive ORDER BY a")
+    run(client, "CREATE TABLE archive (a DECIMAL(5, 2))")
+    copied = run(client, "INSERT INTO archive SELECT * FROM t PARTITION (p1)", "SELECT * FROM archive ORDER BY a")
     assert copied == run(client, "SELECT * FROM t PARTITION (p1) ORDER BY a") != []
 
 

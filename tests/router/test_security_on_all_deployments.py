@@ -227,7 +227,7 @@ SCRIPTS = {
     "virtual columns of hidden rows": """
         CREATE TABLE vm (o INT PRIMARY KEY)
         INSERT INTO vm VALUES (1)
-        CREATE TABLE vh (id INT PRIMARY KEY, o INT, k INT, s VARCHAR(40), d DATE AS (DATE(s)) VIRTUAL, KEY (k))
+        CREATE TABLE vh (id INT PRIMARY KEY, o INT, k INT, s VARCHAR(40), d DATE AS (DATE(s)) VIRTUAL, KEY (k)) COMMENT 'inherited'
         INSERT IGNORE INTO vh (id, o, k, s) VALUES (1, 1, 1, '2020-01-01'), (2, 2, 2, 'HIDDEN')
         CREATE POLICY p ON vh USING (o = 1)
         ALTER TABLE vh ENABLE ROW LEVEL SECURITY
@@ -261,7 +261,7 @@ SCRIPTS = {
         DROP TABLE q, acl
     """,
     "a virtual column of hidden rows": """
-        CREATE TABLE q (id INT PRIMARY KEY, s VARCHAR(40), n INT AS (s + 0) VIRTUAL)
+        CREATE TABLE q (id INT PRIMARY KEY, s VARCHAR(40), n INT AS (s + 0) VIRTUAL) COMMENT 'inherited'
         INSERT IGNORE INTO q (id, s) VALUES (1, '1'), (2, 'HIDDEN')
         CREATE TABLE acl AS SELECT 1 AS id
         CREATE POLICY p ON q USING (NOT EXISTS (SELECT 1 FROM acl WHERE acl.id = q.id - 1))

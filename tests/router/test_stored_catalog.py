@@ -192,36 +192,9 @@ def test_encrypted_columns_are_binary(two: tuple[Cluster, Server], pair: tuple[p
     assert "`mail` varbinary(388)" in shown and "(`mail`(44))" in shown and "`x` mediumblob" in shown
 
 
-def test_what_only_mariadb_understands_is_listed(pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:
-    root, ann = pair
-    create = "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, s VARCHAR(9) COLLATE utf8mb4_uca1400_czech_as_cs)"
-    assert errno(ann, create) in (1115, 1235, 1273)
-    run(root, create, "ALTER TABLE t ADD n INT", "RENAME TABLE t TO u")
-    run(root, "CREATE VIEW v AS SELECT COLUMN_JSON(COLUMN_CREATE('a', 1)) AS j")
-    assert run(ann, "SHOW TABLES") == (("u",), ("v",))
-    shown = run(ann, "SHOW CREATE TABLE u")[0][1]
-    assert shown.startswith("CREATE TABLE `u`") and "utf8mb4_uca1400_czech_as_cs" in shown and "`n` int" in shown
-    assert [row[0] for row in run(ann, "SHOW COLUMNS FROM v")] == ["j"]
-
-
-def test_what_only_mariadb_understands_cannot_depend_on_the_client(pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:
-    root, ann = pair
-    [[limited]] = run(ann, "SELECT SUBSTRING_INDEX(CURRENT_USER(), '@', 1)")
-    dynamic = "COLUMN_JSON(COLUMN_CREATE('a', 1))"
-    run(root, "CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(80))")
-    trigger = "TRIGGER x BEFORE INSERT ON t FOR EACH ROW SET NEW.s ="
-    for refused in (
-        f"CREATE DEFINER = {limited} {trigger} {dynamic}",
-        f"CREATE DEFINER = {limited} VIEW v AS SELECT {dynamic} AS j",
-        f"CREATE DEFINER = {limited} PROCEDURE p() SELECT {dynamic}",
-        f"CREATE {trigger} CONCAT(USER(), {dynamic})",
-        f"CREATE {trigger} CONCAT(@tenant, {dynamic})",
-        "CREATE TABLE c (id INT PRIMARY KEY, u VARCHAR(80) AS (CURRENT_USER()) VIRTUAL)",
-        "CREATE TABLE c (id INT PRIMARY KEY, mine INT AS (id = @tenant) VIRTUAL)",
-    ):
-        assert errno(root, refused) in (1235, 1305, 1901), refused
-    run(root, f"CREATE DEFINER = root@localhost {trigger} {dynamic}", "INSERT INTO t VALUES (1, '')")
-    assert run(root, "SELECT s FROM t") == (('{"a":1}',),)
+@pytest.mark.parametrize("value", ["CURRENT_USER()", "id = @tenant"])
+def test_a_generated_column_cannot_depend_on_the_client(pair: tuple[pymysql.Connection, pymysql.Connection], value: str) -> None:
+    assert errno(pair[0], f"CREATE TABLE c (id INT PRIMARY KEY, u VARCHAR(80) AS ({value}) VIRTUAL)") in (1235, 1901)
 
 
 def test_each_run_of_an_event_is_claimed_once(
@@ -448,15 +421,6 @@ def test_the_migration_warns_of_an_empty_default_password() -> None:
         found.node = found.start_node("query1")
         log = "".join(found.node.output)
         assert "`logins`.`a` accept the empty password" in log and "`logins`.`b`" not in log
-
-
-def test_a_view_that_only_mariadb_understands_is_limited_only_by_its_own_tables(pair) -> None:
-    root = pair[0]
-    run(root, "CREATE TABLE t SELECT 1 AS k", "CREATE VIEW inner_view AS SELECT k FROM t", "CREATE TABLE h (pw TEXT HASHED)")
-    run(root, "CREATE VIEW v AS SELECT DECODE_ORACLE((SELECT k FROM inner_view), 1, 2) AS c")
-    assert run(root, "SELECT * FROM v") == ((2,),)
-    run(root, "ALTER TABLE t ENABLE ROW LEVEL SECURITY")
-    assert errno(root, "SELECT * FROM v") == 1356
 
 
 @pytest.mark.parametrize("search", ["'+apple banana'", "CONCAT('+', LOWER('APPLE'))"])

@@ -5,7 +5,7 @@ import pytest
 
 from tests.harness import mariadb
 from tests.harness.statements import run
-from tests.router.cluster import cluster
+from tests.router.cluster import INHERITED, cluster
 
 
 @pytest.mark.parametrize("zone", ["Asia/Tokyo", "JST-9"])
@@ -67,7 +67,7 @@ def test_the_repeated_hour_in_a_table_that_depends_on_the_zone(group, monkeypatc
     monkeypatch.setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3")
     with mariadb.start() as server, cluster(server) as zoned, zoned.node.connect(autocommit=True) as root:
         run(root, "CREATE DATABASE d", "USE d", "SET time_zone = '+00:00', plan_all_statements = ON")
-        run(root, "CREATE TABLE r (ts TIMESTAMP(1) PRIMARY KEY, n INT, day DATE AS (DATE(ts)) STORED)")
+        run(root, f"CREATE TABLE r (ts TIMESTAMP(1) PRIMARY KEY, n INT, day DATE AS (DATE(ts)) STORED) {INHERITED}")
         run(root, "INSERT INTO r (ts, n) VALUES ('2026-10-25 00:30:00.5', 1), ('2026-10-25 01:30:00.5', 2), ('2026-11-01', 3)")
         run(root, "INSERT INTO r (ts, n) VALUES (0, 0)", "SET time_zone = SYSTEM")
         instants = run(root, "SELECT CAST(UNIX_TIMESTAMP(ts) AS CHAR) FROM r WHERE n IN (1, 2) ORDER BY n")

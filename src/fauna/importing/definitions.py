@@ -10,7 +10,7 @@ from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.catalog.mariadb import SUBSTITUTE_COLLATIONS
 from fauna.catalog.number_table import numbers_of
 from fauna.exporting.portable import INVISIBLE_INDEX
-from fauna.exporting.snapshot import NOT_SUPPORTED, is_pass_through_only
+from fauna.exporting.snapshot import NOT_SUPPORTED
 from fauna.importing.substitutes import substituted
 from fauna.importing.target import as_text
 from fauna.link.exceptions import Error
@@ -252,17 +252,6 @@ def unreadable_column_notes(link: Link, tables: Collection[tuple[str, str]]) -> 
             link.run(f"SELECT COUNT({quote_name(column)}) FROM {quote_name(database, table)}")
         except Error as problem:
             yield f"{table}.{column}: this generated column cannot be read: {problem.message}; change its type or expression"
-
-
-def pass_through_notes(link: Link, tables: Collection[tuple[str, str]]) -> Iterator[str]:
-    """Report the tables, given by database and name, that a cluster's MariaDB servers can use but its query nodes cannot."""
-    for database, table in sorted(tables) if tables and is_cluster(link) else ():
-        if is_pass_through_only(link, quote_name(database, table)):
-            yield (
-                f"{table}: only MariaDB supports its definition, so statements that a query node must run, such as writes "
-                "that fire triggers, fail with error 1235; if a character set or collation is the cause, "
-                "use ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4"
-            )
 
 
 def _masked_lines(definition: str) -> Iterator[str]:

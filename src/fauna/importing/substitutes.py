@@ -39,7 +39,9 @@ _PRIMARY_KEY: Final = re.compile(r"\n\s*(PRIMARY) KEY ")
 _SEQUENCE_TYPE: Final = re.compile(r"CREATE SEQUENCE (`_*`)( as \w+(?: unsigned)?) start with .*? maxvalue (-?\d+)")
 _SEQUENCE_CALL: Final = re.compile(r"\b((?:next|last|set)val\()`_*`\.(`_*`)")
 _CHECK: Final = re.compile(rf",\s*\n\s*CONSTRAINT (`_*`) CHECK [^\n]*?{_ITEM_END}")
-_REFUSED_CHECK: Final = re.compile(r"'`(\w+)`\(\)' cannot be used in the CHECK clause|FUNCTION (?:\S+\.)?(\w+) does not exist")
+_REFUSED_CHECK: Final = re.compile(
+    r"'`(\w+)`\(\)' cannot be used in the CHECK clause|FUNCTION (?:\S+\.)?(\w+) does not exist|'(REGEXP_LIKE)\(\) in a generated"
+)
 _SPATIAL_KEY: Final = re.compile(rf",\s*\n\s*SPATIAL KEY `_*` \((`_*`)\)[^\n]*?{_ITEM_END}")
 _JSON_CAST: Final = re.compile(r"\bcast\((?=json_extract\()")
 _REGEXP_ARGUMENTS: Final = re.compile(r"(`_*`|\w+\([^()]*\)),(\w*'_*')")
@@ -61,7 +63,7 @@ def substituted(definition: str, problem: Error) -> Substituted | None:
     if mixed := _MIXED_COLLATION.findall(problem.message):
         return _with_column_collation(definition, set(mixed))
     refused = _REFUSED_CHECK.search(problem.message)
-    return _without_check(definition, refused[1] or refused[2]) if refused else None
+    return _without_check(definition, refused[1] or refused[2] or refused[3]) if refused else None
 
 
 def with_local_sequences(definition: str, sequences: Collection[str]) -> str:

@@ -6,6 +6,7 @@ Not for  the client protocol itself, or leader election (`cluster`).
     commands.py, prepared.py, http_session.py   front ends for MySQL and HTTP clients
     classify.py, references.py, route_cache.py  what a statement's syntax allows
     pass_through.py, privileges.py, binding.py  what the catalog and the account allow
+    verdicts.py                                 whether MariaDB computes it as FaunaDB does (`sql.pass_through`)
     name_capture.py                             names that MariaDB might resolve differently from the binder
     session.py, dispatch.py                     a client's routing state, and the switch between the two paths
     dialect.py, plain_text.py                   the text that passes through

@@ -1,6 +1,6 @@
 """Statement classification: whether a statement's syntax allows it to pass through, and what it then needs.  Pure.
 
-Pass-through is an allow-list. Whatever is not listed here runs in the local session.
+This is the first step of routing. `pass_through` then judges the objects that it names, and `verdicts` what it computes.
 """
 
 from __future__ import annotations
@@ -12,7 +12,6 @@ from fauna.errors import unsupported
 from fauna.parser import ast
 from fauna.router.backend.outcome import FINDS, HIDES_IDS, INSERTS, RAN
 from fauna.router.backend.session import COMMIT, READ, ROLLBACK, WRITE, Command
-from fauna.router.hazards import Hazard
 from fauna.router.references import Name, StatementReferences
 
 
@@ -20,7 +19,7 @@ from fauna.router.references import Name, StatementReferences
 class Route:
     """The route of a statement.
 
-    passes         its syntax allows it to pass through; `pass_through` decides about the rest
+    passes         its syntax allows it to pass through
     command        the properties of the backend command
     relations      the tables and views that it names; `with_names` are those that may be WITH queries instead
     written        those of them that it may write
@@ -34,14 +33,9 @@ class Route:
     counted        the SHOW STATUS counters of its statements
     loads          it reads a file in the character set that character_set_database names
     confirms       in the local session it needs the latest catalog and accounts
-    reads_local_time  a function in it turns a local time into an instant
-    lists_text_rows   an IN list in it has several rows that may hold strings
-    searches       the lower-case columns of each full-text search
-    reads_defaults it has DEFAULT(column)
-    has_regex      it matches a regular expression
-    collations     the lower-case names in its COLLATE clauses
-    hazards        what in it could crash or stall MariaDB
     digest         its key in the plan cache, if it has one
+    segmented      it is an INSERT whose later rows have other digests
+    names_partitions  it has a PARTITION clause
     shard          the shard that it passes through to, if the cluster has several; otherwise -1
     """
 
@@ -63,13 +57,8 @@ class Route:
     confirms: bool = True
     digest: str = ""
     shard: int = -1
-    reads_local_time: bool = False
-    hazards: Hazard = Hazard.NONE
-    lists_text_rows: bool = False
-    reads_defaults: bool = False
-    has_regex: bool = False
-    collations: frozenset[str] = frozenset()
-    searches: frozenset[frozenset[str]] = frozenset()
+    segmented: bool = False
+    names_partitions: bool = False
 
 
 LOCAL: Final = Route()
@@ -107,18 +96,12 @@ def route_of(statement: ast.Statement, database: str) -> Route:
     inner = statement.statement if isinstance(statement, ast.Explain) else statement
     is_listed = isinstance(inner, (*_OF_ROWS, ast.CallProcedure)) and (not isinstance(inner, ast.LoadData) or inner.local)
     route = Route(
-        is_listed and not used.uses_session,
+        is_listed and not used.needs_query_node,
         relations=tuple(used.relations),
         with_names=frozenset(used.with_names),
         functions=tuple(used.functions),
+        names_partitions=used.names_partitions,
         confirms=bool(used.relations or used.functions) or not isinstance(statement, (ast.QueryStatement, ast.Do, ast.Kill)),
-        reads_local_time=used.reads_local_time,
-        hazards=used.hazards,
-        lists_text_rows=used.lists_text_rows,
-        reads_defaults=used.reads_defaults,
-        has_regex=used.has_regex,
-        collations=frozenset(used.collations),
-        searches=frozenset(used.searches),
     )
     if not route.passes:
         return route

@@ -23,6 +23,7 @@ from fauna.router.offload import CommandOffloader
 from fauna.router.prepared import NOT_UNDERSTOOD, RouterPrepared, Then
 from fauna.router.session import Forward, RouterSession
 from fauna.router.shards.writes import Start
+from fauna.router.verdicts import SlowBinding
 from fauna.session.charset import LONG_BYTES
 from fauna.session.long_planning import LONG_CHARACTERS
 from fauna.session.statement import Statement
@@ -60,7 +61,9 @@ class RouterCommands(CommandPhase):
         )
         self._offloaded = CommandOffloader(connection, statements, self._relayed_prepared, self._charsets, self._adopt)
         self._attempt: tuple[_Handler, bytes, int] | None = None  # the current command, should it have to be routed again
-        self._fallback: tuple[Route, bytes] | None = None  # a text that the local session runs if MariaDB does not understand it
+        self._fallback: tuple[Route, bytes] | None = (
+            None  # a command that the local session runs if MariaDB does not understand it
+        )
         self._task: asyncio.Task[Any] | None = None
         self._upload: FileUpload | None = None
 
@@ -103,7 +106,10 @@ class RouterCommands(CommandPhase):
         """Run a command's handler under the catalog version that is loaded now."""
         self._attempt, self._fallback = (handler, payload, attempt), None
         self._server.begin_routing(attempt)
-        handler(payload)
+        try:
+            handler(payload)
+        except SlowBinding as slow:
+            self.reply.work(slow.finish, lambda _: self._route(handler, payload, attempt + 1))
 
     def _execute(self, handler: _Handler, payload: bytes) -> None:
         self._relayed_prepared.begin_execution(payload)
@@ -230,11 +236,7 @@ class RouterCommands(CommandPhase):
             self._texts.com_query(payload, is_counted=True)
             return
         self._statements.passing(route, sent, found.server)
-        self._fallback = route, payload
-        if found.text is sent:
-            self.forward(route, payload, found.server)
-        else:
-            self.forward(route, b"\x03" + self._statements.encoded(found.text), found.server, False)
+        self.forward(route, payload, found.server, None if found.text is sent else b"\x03" + self._statements.encoded(found.text))
 
     def _com_process_kill(self, payload: bytes) -> None:
         self._statements.session.must_be_free()
@@ -244,13 +246,20 @@ class RouterCommands(CommandPhase):
     def _send_text_locally(self, route: Route, payload: bytes) -> None:
         self._when_ready(route, "", partial(self._send_text, payload, route, ""))
 
-    def forward(self, route: Route, payload: bytes, server: BackendSession | None = None, as_sent: bool = True) -> None:
-        """Forward a command; `answer` receives the reply.  as_sent: the payload is the client's own."""
-        if as_sent:
+    def forward(self, route: Route, payload: bytes, server: BackendSession | None = None, rewritten: bytes | None = None) -> None:
+        """Forward a client's command, or its rewritten form; `answer` receives the reply."""
+        if rewritten is None:
             self._offloaded.forwarded(payload)
+        self._fallback = (route, payload) if payload[0] != protocol.COM_STMT_FETCH else None
         self.reply.begin_wait()
         self._answering = server or self._server
-        self._answering.run(payload, route.command, self, route.is_repeatable)
+        self._answering.run(rewritten or payload, route.command, self, route.is_repeatable)
+
+    def _plan_instead(self, route: Route, payload: bytes) -> None:
+        if payload[0] == protocol.COM_QUERY:
+            self._send_text_locally(replace(route, passes=False), payload)
+        else:
+            self._relayed_prepared.plan_instead(payload)
 
     def _adopt(self, payload: bytes, route: Route, server: BackendSession) -> None:
         """Take over a command that a relay thread has sent."""
@@ -262,7 +271,7 @@ class RouterCommands(CommandPhase):
         self.reply.begin_wait()
         self._answering = server
         self._attempt = self._com_query if is_text else self._relayed_prepared.com_stmt_execute, payload, 0
-        self._fallback = (route, payload) if is_text else None
+        self._fallback = route, payload
         server.adopt(payload, route.command, self, route.is_repeatable)
 
     # --- replies from the data node (`backend.session.Client`) ---
@@ -278,7 +287,7 @@ class RouterCommands(CommandPhase):
         fallback, self._fallback = self._fallback, None
         if fallback is not None and data[3:5] == b"\x01\xff" and int.from_bytes(data[5:7], "little") in NOT_UNDERSTOOD:
             if fallback[0].procedure is None:  # a procedure on MariaDB may have run in part
-                self.reply.resume(self._send_text_locally, replace(fallback[0], passes=False), fallback[1])
+                self.reply.resume(self._plan_instead, *fallback)
                 return
         connection.write(data)
         if last:

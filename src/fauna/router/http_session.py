@@ -24,6 +24,7 @@ from fauna.router.dispatch import dispatch
 from fauna.router.prepared import NOT_UNDERSTOOD
 from fauna.router.session import Forward, RouterSession
 from fauna.router.streamed_reply import StreamedReply
+from fauna.router.verdicts import SlowBinding
 from fauna.session.diagnostics import Diagnostics
 from fauna.session.session import Session
 from fauna.session.statement import Params
@@ -183,6 +184,8 @@ class RouterHttpSession:
                     return await self._attempt(text, became_long)
                 except StaleCatalog as stale:
                     await self._server.catalog.catch_up(stale.version)
+                except SlowBinding as slow:
+                    await asyncio.to_thread(slow.finish)
                 attempt += 1
         finally:
             self._statements.end_statement()
@@ -190,8 +193,8 @@ class RouterHttpSession:
     async def _attempt(self, text: str, became_long: Callable[[StreamedReply], None]) -> bytes | None:
         statements = self._statements
         route, forwarded = statements.routed(text, several=False)
-        # MariaDB sends a computed BIT as bytes or as digits, and its reply does not say which.
-        if route.passes and (not self._may_pass or statements.may_return_bits(route, text)):
+        verdict = statements.verdict(route, text) if route.passes and not route.controls else None
+        if route.passes and (not self._may_pass or verdict is not None and verdict.returns_bits):
             route = replace(route, passes=False)
         found = await self._dispatched(route, forwarded)
         if found is not None:

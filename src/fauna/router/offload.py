@@ -21,7 +21,6 @@ from fauna.parser.text_template import Hole, text_template
 from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.session import READ, BackendSession
 from fauna.router.classify import Route
-from fauna.router.hazards import Hazard
 from fauna.router.prepared import RouterPrepared
 from fauna.router.relay_threads import NOT_UNDER_WAY, SHARDS_MAX, Left, Relayed, Stamps
 from fauna.router.session import RouterSession
@@ -29,6 +28,8 @@ from fauna.router.shards.reads import key_of
 from fauna.session.lifecycle import end_batch
 from fauna.session.statement import Batch
 from fauna.session.status.session_counters import ASKED, RELAYED
+from fauna.sql.pass_through.allow_list import INTEGER_TEXT
+from fauna.sql.pass_through.verdict import Guard
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.connection import Connection
 from fauna.wire.protocol import COM_QUERY, COM_STMT_EXECUTE
@@ -97,8 +98,6 @@ class CommandOffloader:
             found += map(self._of_text_to_shards, self._texts.values())
         else:
             found = [*map(self._of_prepared, self._numbers), *map(self._of_text, self._texts.values())]
-        # A relay thread does not check the strings of a search.
-        found = [None if each is None or Hazard.GROUPS in each[1].hazards else each for each in found]
         offloaded = [each for each in found if each is not None]
         if not offloaded:
             return None
@@ -142,8 +141,8 @@ class CommandOffloader:
 
     def _of_text(self, text: str) -> tuple[Relayed, Route] | None:
         """Return the relayed form and route of a text.  Its literals depend on the current sql_mode and character set."""
-        template = _template(text, self._statements.session.scope.flags) if self._charsets.client_utf8 else None
-        route = self._statements.plain_route(text) if template is not None else None
+        route = self._statements.plain_route(text) if self._charsets.client_utf8 else None
+        template = self._guarded_template(route, text) if route is not None else None
         if template is None or route is None:
             return None
         return Relayed(0, 0, b"", template.encode("utf-8", "surrogateescape"), route.command is READ), route
@@ -158,23 +157,31 @@ class CommandOffloader:
             return None
         count = len(normalized.literals)
         holes, key = next((at for at in range(count) if cached.depends_on(at)), count), key_of(session, cached.plan)
-        template = _template(text, scope.flags, holes)
-        route = self._statements.plain_route_to_shards(text) if template is not None else None
+        route = self._statements.plain_route_to_shards(text)
+        template = self._guarded_template(route, text, holes) if route is not None else None
         if key is None or key >= holes or template is None or route is None:
             return None
         return Relayed(0, 0, b"", template.encode("utf-8", "surrogateescape"), True, key), route
+
+    def _guarded_template(self, route: Route, text: str, holes: int = -1) -> str | None:
+        """Return a template that only fits texts which pass the guards of the verdict, as this one does."""
+        verdict = self._statements.verdict(route, text) if not route.controls else None
+        return _template(text, self._statements.session.scope.flags, holes, verdict.guards if verdict is not None else ())
 
 
 def _with_effects(statement: Relayed, route: Route) -> Relayed:
     return statement._replace(writes=route.command.writes, commits=route.command.commits)
 
 
-def _template(text: str, flags: int, holes: int = -1) -> str | None:
+def _template(text: str, flags: int, holes: int = -1, guards: Sequence[Guard] = ()) -> str | None:
     """Return the template of a single statement, with a placeholder for its first literals, or for all."""
     normalized = normalize(text, flags)
     if normalized is None or not normalized.digest or ";" in normalized.digest or normalized.rows > 1 or normalized.more:
         return None
-    return text_template(text, normalized, [Hole.ANY] * (holes if holes >= 0 else len(normalized.literals)), flags)
+    kinds = {each.argument: Hole.DIGITS for each in guards if each.text.pattern == INTEGER_TEXT}
+    kinds |= {each.argument: Hole.FIXED for each in guards if each.text.pattern != INTEGER_TEXT}
+    count = holes if holes >= 0 else len(normalized.literals)
+    return text_template(text, normalized, [kinds.get(at, Hole.ANY) for at in range(count)], flags)
 
 
 def _owners(slots: SlotMap) -> bytes:

@@ -1,34 +1,21 @@
-"""The catalog's half of the pass-through allow-list: the objects on which MariaDB does all that the local session would."""
+"""The catalog's part in choosing a route: whether MariaDB has all that a statement names, and whether only it does."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Set
-from functools import reduce
-from operator import or_
+from enum import IntEnum
 from typing import Final, NamedTuple
 
-from fauna.catalog.charsets import charset_of
-from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.mariadb import UNREADABLE_VIEW, is_alias, is_on_server
-from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Column, Procedure, Sequence, Table, View, is_reserved
+from fauna.ddl.mariadb.collations import unsupported_collations
 from fauna.ddl.mariadb.definitions import has_long_float_default
 from fauna.ddl.mariadb.fills import is_zoned_constant
-from fauna.ddl.mariadb.server_expressions import CASE_SENSITIVE, SETTINGS, ignores_case
-from fauna.errors import SqlError
-from fauna.parser import parse, parse_expression, parse_flags_of
+from fauna.parser import parse, parse_flags_of
 from fauna.parser.lexer import QUOTED, WORD, tokenize
 from fauna.router.classify import Route
-from fauna.router.hazards import Hazard, has_too_many_groups
-from fauna.router.references import StatementReferences
-from fauna.rowstore.statements import FIXED_AT_OPEN
+from fauna.router.references import Name, StatementReferences
 from fauna.session.privileges.row_visibility import is_held
 from fauna.session.state import State
-from fauna.session.variable_definitions import VARIABLES
-from fauna.sql.convert.plain import UTF8_SETS
-from fauna.sql.convert.timestamp import system_zone_repeats_hours
-from fauna.sql.fulltext.words import Rules
-from fauna.sqltypes import Kind
 
 Key = tuple[str, str]
 # The functions of MariaDB's `sys` that depend neither on the session nor on performance_schema.
@@ -38,81 +25,59 @@ _SYS_FUNCTIONS: Final = frozenset({
 })  # fmt: skip
 
 
-class _Verdict(NamedTuple):
-    """What may pass through on a relation.
+class Engines(IntEnum):
+    """The engines that can run a statement on some objects.  For several objects, the greatest value holds.
+
+    MARIADB: an earlier release has created an object that only MariaDB understands."""
+
+    BOTH = 0
+    MARIADB = 1
+    QUERY_NODE = 2
+
+
+class _Relation(NamedTuple):
+    """The engines for the reads and for the writes of a table or view.
 
     secured  the table, if it has row policies: only statements of accounts that are exempt pass through
     below    the relation and all that it reads
-    zoned    a statement on it can turn a local time into an instant
-    hazards  those of a view's expressions
-    collations those of the columns and COLLATE clauses in `below`, without the tables that cannot be planned
     """
 
-    reads: bool = False
-    writes: bool = False
+    reads: Engines = Engines.QUERY_NODE
+    writes: Engines = Engines.QUERY_NODE
     secured: Table | None = None
     below: frozenset[Key] = frozenset()
-    zoned: bool = False
-    hazards: Hazard = Hazard.NONE
-    collations: frozenset[str] = frozenset()
 
 
 class PassThrough:
-    """The verdicts on one version of the catalog, shared by all clients of a query node."""
+    """The facts about one version of the catalog, shared by all clients of a query node."""
 
     def __init__(self) -> None:
-        self._known: tuple[Catalog | None, dict[Key, _Verdict]] = None, {}
+        self._known: tuple[Catalog | None, dict[Key, _Relation]] = None, {}
         self._has_functions: tuple[Catalog | None, bool] = None, False  # that only MariaDB understands
 
-    def allows(self, session: State, route: Route, text: str) -> bool:
-        """Tell whether every object that the statement names allows it to pass through. This checks no privilege."""
-        catalog, database = session.storage.catalog, session.database or ""
-        cluster = session.instance.cluster
-        # In SYSTEM, MariaDB's choice between the two instants of a repeated hour depends on the season in which it started.
-        is_ambiguous = system_zone_repeats_hours() and session.zone() == "SYSTEM" and not (route.functions or route.procedure)
-        if is_ambiguous and route.reads_local_time:
-            return False
-        hazards = route.hazards
-        if hazards and has_too_many_groups(hazards, text):
-            return False
-        collation = str(session.variables.values["collation_connection"])
-        if route.has_regex and (collation == CASE_SENSITIVE or CASE_SENSITIVE in route.collations):
-            return False
-        for schema, name in route.relations:
-            key = schema or database, name
-            if session.temporaries.by_name and key in session.temporaries.by_name:
-                return False
-            if schema is None and name.lower() in route.with_names and catalog.relation(*key) is None:
-                if catalog.database(database) is None:
-                    return False
-                continue
-            verdict = self._verdict(catalog, key)
-            if not (verdict.writes if (schema, name) in route.written else verdict.reads):
-                return False
-            if is_ambiguous and verdict.zoned:
-                return False
-            if route.lists_text_rows and _mixes_charsets(verdict.collations, collation):
-                return False
-            if route.has_regex and CASE_SENSITIVE in verdict.collations:
-                return False
-            if verdict.hazards:
-                hazards |= verdict.hazards
-            if verdict.secured is not None and is_held(session.security.subject(), verdict.secured):
-                return False
-            if cluster is not None and cluster.changing and not cluster.changing.isdisjoint(verdict.below):
-                return False
-            if session.table_locks.active and not session.table_locks.reserved.isdisjoint(verdict.below):
-                return False
-        if route.reads_defaults and not _have_same_defaults(self._tables(session, route)):
-            return False
-        changed = [name for name in FIXED_AT_OPEN if session.variables.values[name] != VARIABLES[name].default]
-        if changed and any(_depends_on(changed, table) for table in self._tables(session, route)):
-            return False
-        if route.searches and not _server_can_search(session.storage.catalog, route.searches, self._tables(session, route)):
-            return False
-        if hazards and hazards.endangers_server and session.security.granted_privileges is not None:
-            return False
-        return not (route.functions or route.procedure) or _are_only_on_server(session, route)
+    def engines(self, session: State, route: Route) -> Engines:
+        """Return the engines that can run a statement on the objects that it names. This checks no privilege."""
+        found = Engines.BOTH
+        if route.functions or route.procedure:
+            found = Engines.MARIADB if _are_only_on_server(session, route) else Engines.QUERY_NODE
+        for name in route.relations:
+            found = max(found, self._engines_for(session, route, name))
+        return found
+
+    def _engines_for(self, session: State, route: Route, name: Name) -> Engines:
+        catalog, cluster, locks = session.storage.catalog, session.instance.cluster, session.table_locks
+        key = name[0] or session.database or "", name[1]
+        if key in session.temporaries.by_name:
+            return Engines.QUERY_NODE
+        if route.with_names and name[0] is None and name[1].lower() in route.with_names and catalog.relation(*key) is None:
+            return Engines.BOTH if catalog.database(key[0]) is not None else Engines.QUERY_NODE
+        relation = self._relation(catalog, key)
+        needs_query_node = (
+            relation.secured is not None and is_held(session.security.subject(), relation.secured)
+            or cluster is not None and cluster.changing and not cluster.changing.isdisjoint(relation.below)
+            or locks.active and not locks.reserved.isdisjoint(relation.below)
+        )  # fmt: skip
+        return Engines.QUERY_NODE if needs_query_node else relation.writes if name in route.written else relation.reads
 
     def calls_functions(self, session: State, route: Route) -> bool:
         """Tell whether MariaDB may run a stored function for the statement, also through a view that only it understands."""
@@ -125,130 +90,62 @@ class PassThrough:
             return False
         if any(catalog.routine("FUNCTION", schema or database, name) for schema, name in route.functions):
             return True
-        below = [key for schema, name in route.relations for key in self._verdict(catalog, (schema or database, name)).below]
+        below = [key for schema, name in route.relations for key in self._relation(catalog, (schema or database, name)).below]
         return any(isinstance(view := catalog.relation(*key), View) and view.mariadb_only for key in below)
 
-    def reads_bits(self, session: State, route: Route) -> bool:
-        """Tell whether the statement reads a table that has a BIT column and can be planned."""
-        tables = [each for each in self._tables(session, route) if not each.mariadb_only]
-        return any(column.sql_type.kind is Kind.BIT for table in tables for column in table.columns)
-
-    def _tables(self, session: State, route: Route) -> list[Table]:
-        """Return the tables that the statement uses, also through views."""
-        catalog = session.storage.catalog
-        verdicts = [self._verdict(catalog, (schema or session.database or "", name)) for schema, name in route.relations]
-        return _tables_among(catalog, [key for each in verdicts for key in each.below])
-
-    def _verdict(self, catalog: Catalog, key: Key) -> _Verdict:
-        known_for, verdicts = self._known
+    def _relation(self, catalog: Catalog, key: Key) -> _Relation:
+        known_for, relations = self._known
         if known_for is not catalog:
-            verdicts = {}
-            self._known = catalog, verdicts
-        verdict = verdicts.get(key)
-        if verdict is None:
+            relations = {}
+            self._known = catalog, relations
+        known = relations.get(key)
+        if known is None:
             relation = catalog.relation(*key)
             if relation is None or isinstance(relation, Sequence) or is_reserved(key[0]) or any(map(is_alias, key)):
-                return _Verdict()
-            verdicts[key] = _Verdict()  # a view that reads itself
-            verdict = verdicts[key] = _of_table(relation) if isinstance(relation, Table) else self._of_view(catalog, relation)
-        return verdict
+                return _Relation()
+            relations[key] = _Relation()  # a view that reads itself
+            known = relations[key] = _of_table(relation) if isinstance(relation, Table) else self._of_view(catalog, relation)
+        return known
 
-    def _of_view(self, catalog: Catalog, view: View) -> _Verdict:
+    def _of_view(self, catalog: Catalog, view: View) -> _Relation:
         own = frozenset([(view.schema, view.name)])
         if not is_on_server(catalog, view):
-            return _Verdict()
+            return _Relation()
         if view.mariadb_only and not (catalog.is_secured or any(c.secret for table in catalog.tables() for c in table.columns)):
-            return _Verdict(True, True, below=own)
+            return _Relation(Engines.MARIADB, Engines.MARIADB, below=own)
         if view.text == UNREADABLE_VIEW:  # its tables are unknown
-            return _Verdict()
+            return _Relation()
         used = StatementReferences(parse(view.text))
-        if has_too_many_groups(used.hazards, view.text):
-            return _Verdict()
         keys = [(schema or view.schema, name) for schema, name in used.relations]
         if used.with_clauses > 1 and any(key[1].lower() in used.with_names and catalog.relation(*key) for key in keys):
-            return _Verdict()  # MariaDB may read the table where the binder reads the WITH query
+            return _Relation()  # MariaDB may read the table where the binder reads the WITH query
         keys = [key for key in keys if key[1].lower() not in used.with_names or catalog.relation(*key) is not None]
-        verdicts = [self._verdict(catalog, key) for key in keys]
-        reads = all(each.reads and each.secured is None for each in verdicts)
-        below = own.union(*[each.below for each in verdicts])
+        inner = [self._relation(catalog, key) for key in keys]
         if view.mariadb_only:
-            reads = reads and not any(catalog.routine("FUNCTION", schema or view.schema, name) for schema, name in used.functions)
-            return _Verdict(reads, reads and all(each.writes for each in verdicts), below=below)
-        reads = reads and not (used.uses_session or used.functions)
-        reads = reads and (not used.searches or _server_can_search(catalog, used.searches, _tables_among(catalog, below)))
-        reads = reads and (not used.reads_defaults or _have_same_defaults(_tables_among(catalog, below)))
-        collations = frozenset(used.collations).union(*[each.collations for each in verdicts])
-        reads = reads and not (used.lists_text_rows and _mixes_charsets(collations, "utf8mb4_bin"))
-        reads = reads and not (used.has_regex and CASE_SENSITIVE in collations)
-        zoned = used.reads_local_time or any(each.zoned for each in verdicts)
-        hazards = reduce(or_, [each.hazards for each in verdicts], used.hazards)
-        return _Verdict(reads, reads and all(each.writes for each in verdicts), None, below, zoned, hazards, collations)
+            is_local = any(catalog.routine("FUNCTION", schema or view.schema, name) for schema, name in used.functions)
+        else:
+            is_local = used.needs_query_node or bool(used.functions)
+        reads = max([Engines.MARIADB if view.mariadb_only else Engines.BOTH, *[each.reads for each in inner]])
+        if is_local or any(each.secured is not None for each in inner):
+            reads = Engines.QUERY_NODE
+        writes = max([reads, *[each.writes for each in inner]]) if reads is Engines.MARIADB else Engines.QUERY_NODE
+        return _Relation(reads, writes, None, own.union(*[each.below for each in inner]))
 
 
-def _of_table(table: Table) -> _Verdict:
-    reads = not any(column.secret for column in table.columns)
-    writes = reads and all(trigger.mariadb_only for trigger in table.triggers)
-    writes = writes and _have_same_defaults([table])
-    needs_server = bool(table.mariadb_only) or any(trigger.mariadb_only for trigger in table.triggers)
-    zoned = not needs_server and any(column.sql_type.kind is Kind.TIMESTAMP for column in table.columns)
+def _of_table(table: Table) -> _Relation:
+    reads = Engines.MARIADB if table.mariadb_only or unsupported_collations(table) else Engines.BOTH
+    if any(column.secret for column in table.columns):
+        reads = Engines.QUERY_NODE
+    is_plain = all(trigger.mariadb_only for trigger in table.triggers)
+    is_plain = is_plain and (reads is Engines.MARIADB or all(map(_has_default_on_server, table.columns)))
     secured = table if table.row_security.enabled else None
-    types = [] if table.mariadb_only else [column.sql_type for column in table.columns]
-    collations = frozenset([public_name(each.collation) for each in types if each.collation])
-    return _Verdict(reads, writes, secured, frozenset([(table.schema, table.name)]), zoned, collations=collations)
+    return _Relation(reads, reads if is_plain else Engines.QUERY_NODE, secured, frozenset([(table.schema, table.name)]))
 
 
-def _depends_on(settings: list[str], table: Table) -> bool:
-    """Tell whether a table can be planned, and has an expression that depends on one of the settings."""
-    texts = [*[column.generated or column.default_expr for column in table.columns], *[check.text for check in table.checks]]
-    words = {token.key for token in tokenize(" ".join(texts))}
-    return not table.mariadb_only and any(SETTINGS[name] & words for name in settings)
-
-
-def _have_same_defaults(tables: list[Table]) -> bool:
-    return all(_has_same_default(table, column) for table in tables if not table.mariadb_only for column in table.columns)
-
-
-def _has_same_default(table: Table, column: Column) -> bool:
-    """Tell whether MariaDB treats an omitted column as the local session does. There, ON UPDATE implies a default."""
-    if column.on_update_now and not (column.nullable or column.has_default or column.default_expr):
-        return False
-    if _uses_session(column.default_expr) or has_long_float_default(column):
-        return False
-    return not (column.default_expr and (ignores_case(table, column.default_expr) or is_zoned_constant(column)))
-
-
-def _tables_among(catalog: Catalog, keys: Iterable[Key]) -> list[Table]:
-    return [found for key in keys if isinstance(found := catalog.relation(*key), Table)]
-
-
-def _server_can_search(catalog: Catalog, searches: Set[frozenset[str]], tables: list[Table]) -> bool:
-    """Tell whether MATCH is left to the data nodes, which need a FULLTEXT index and know only the default stop words."""
-    if catalog.slots.shards > 1 and any(placement_of(table).kind == "HASH" for table in tables):
-        return False  # a shard would rank by its own word statistics
-    if not tables or any(table.mariadb_only for table in tables):
-        return True
-    indexes = [index for table in tables for index in table.indexes if index.kind == "FULLTEXT"]
-    indexed = {frozenset([part.column.lower() for part in index.parts]) for index in indexes}
-    if not searches <= indexed and any(table.engine != "InnoDB" for table in tables):  # other engines may search without one
-        return False
-    rules = [Rules.load(index.words) for index in indexes]
-    return bool(rules) and all(each.stops and not each.own_stops for each in rules)
-
-
-def _mixes_charsets(of_columns: frozenset[str], collation: str) -> bool:
-    """Tell whether literals of this collation are encoded differently from columns of these collations.
-
-    MariaDB does not convert the strings in an IN list of rows to a common character set, and so misses rows.
-    """
-    charsets = {charset_of(each).name for each in (*of_columns, collation)} - {"binary", "ascii"}
-    return len(charsets) > 1 and not charsets.issubset(UTF8_SETS)
-
-
-def _uses_session(expression: str) -> bool:
-    try:
-        return bool(expression) and StatementReferences(parse_expression(expression)).uses_session
-    except SqlError:
-        return True
+def _has_default_on_server(column: Column) -> bool:
+    """Tell whether MariaDB's definition of a column has the catalog's default. There, ON UPDATE implies a default."""
+    implies_default = column.on_update_now and not (column.nullable or column.has_default or column.default_expr)
+    return not (implies_default or has_long_float_default(column) or column.default_expr and is_zoned_constant(column))
 
 
 def _are_only_on_server(session: State, route: Route) -> bool:

@@ -18,20 +18,23 @@ from fauna.router.backend.response_parser import PREPARED, ROWS
 from fauna.router.backend.session import IN_TRANSACTION, BackendSession, Command
 from fauna.router.backend.session_state import Prepared
 from fauna.router.classify import LOCAL, Route
-from fauna.router.hazards import Hazard, has_too_many_groups
 from fauna.router.prepared_on_shards import ShardPrepared
 from fauna.router.relay_threads import Relayed
 from fauna.router.session import Forward, RouterSession
 from fauna.router.shards.writes import Start
+from fauna.router.verdicts import Arguments, SlowBinding
 from fauna.session.long_planning import preparing
 from fauna.session.prepared_statement import Home, PreparedStatement
+from fauna.session.statement import Params
 from fauna.wire import protocol, replies
 from fauna.wire.client_charsets import ClientCharsets
-from fauna.wire.parameter_types import sent_types
+from fauna.wire.parameter_types import sent_types, values_of
 from fauna.wire.prepared_statements import PreparedStatements
 
-NOT_UNDERSTOOD: Final = frozenset({1046, 1064, 1093, 1109, 1235, 1273, 1305, 1582, 1630, 4017})
-"""The errors with which MariaDB refuses, before it runs anything, syntax or functions that the local session may have."""
+NOT_UNDERSTOOD: Final = frozenset({
+    1046, 1055, 1064, 1093, 1109, 1140, 1235, 1267, 1270, 1271, 1273, 1305, 1463, 1582, 1630, 4017,
+})  # fmt: skip
+"""The errors with which MariaDB refuses, before it runs anything, syntax, groups or collations that a plan may accept."""
 Then = Callable[[Forward | None], None]
 _SERVER_IS_FULL: Final = 1461  # the data node's own max_prepared_stmt_count
 _PREPARE: Final = Command(PREPARED)
@@ -102,7 +105,7 @@ class RouterPrepared:
     def com_stmt_prepare(self, payload: bytes) -> None:
         self._last = 0
         sent = self._charsets.decoded(payload[1:])
-        route, text = self._statements.routed(sent, several=False)
+        route, text = self._statements.routed_prepared(sent, Arguments(is_pending=True))
         self._when_ready(route, text, partial(self._prepare, payload, sent, route))
 
     def _prepare(self, payload: bytes, sent: str, route: Route, found: Forward | None) -> None:
@@ -185,17 +188,30 @@ class RouterPrepared:
         self._statements.begin_statement(statement.text)
         prepared = self._prepared[number]
         is_lost = not prepared.backend_id  # its tables were missing when the session got its connection
-        passes = not is_lost and self._passes(statement) and not prepared.exceeds(self._local_statements.long_bytes_max)
+        passes = not (is_lost or prepared.exceeds(self._local_statements.long_bytes_max))
         passes = passes and not (prepared.not_text and prepared.would_misread)
-        if passes and statement.route.hazards is not Hazard.NONE:
-            passes = not has_too_many_groups(statement.route.hazards, statement.text, [payload, *prepared.long_data])
+        passes = passes and self._passes(statement, Arguments(prepared.types, partial(self._values, prepared, payload)))
         route = statement.route if passes else replace(statement.route, passes=False)
         self._when_ready(route, statement.text, partial(self._execute, number, _with_number(payload, number), here))
 
-    def _passes(self, statement: _OnServer) -> bool:
+    def _passes(self, statement: _OnServer, arguments: Arguments) -> bool:
         """Tell whether an execution may pass through. The server may prepare the text again, in today's modes."""
         route = statement.route
-        return statement.context == self._context(route) and self._statements.may_pass(route, statement.text)
+        return statement.context == self._context(route) and self._statements.may_pass(route, statement.text, arguments)
+
+    def _values(self, prepared: Prepared, payload: bytes) -> Params | None:
+        if prepared.long_data or payload[0] != protocol.COM_STMT_EXECUTE or not prepared.types:
+            return None
+        return values_of(payload, prepared.types, self._charsets.client)
+
+    def plan_instead(self, payload: bytes) -> None:
+        """Run an execution in the local session after MariaDB has not understood it."""
+        number, local = self._number(payload), self._local_statements
+        here = local.com_stmt_execute if payload[0] == protocol.COM_STMT_EXECUTE else local.com_stmt_bulk_execute
+        then = (
+            partial(self._execute, number, payload, here) if number in self._on_server else partial(self._locally, here, payload)
+        )
+        self._when_ready(LOCAL, "", then)
 
     def _locally(self, here: Callable[[bytes], None], payload: bytes, found: Forward | None) -> None:
         self._statements.hand_to_session()
@@ -246,7 +262,12 @@ class RouterPrepared:
     def plain_route(self, number: int) -> Route | None:
         """Return the route of a statement whose executions a relay thread may forward."""
         statement = self._on_server.get(number)
-        return statement.route if statement is not None and not statement.ran_locally and self._passes(statement) else None
+        if statement is None or statement.ran_locally:
+            return None
+        try:
+            return statement.route if self._passes(statement, Arguments(self._prepared[number].types)) else None
+        except SqlError, SlowBinding:
+            return None
 
     def relayed_to_shards(self, number: int, sessions: Sequence[BackendSession | None]) -> tuple[Relayed, Route] | None:
         """Return the form and the route of a query whose shard a relay thread may choose."""

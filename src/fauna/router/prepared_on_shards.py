@@ -15,10 +15,10 @@ from fauna.result import Result
 from fauna.router.backend.response_parser import PREPARED
 from fauna.router.backend.session import BackendSession, Command
 from fauna.router.classify import Route
-from fauna.router.hazards import has_too_many_groups
 from fauna.router.relay_threads import Relayed
 from fauna.router.session import RouterSession
 from fauna.router.shards.reads import key_of, only_shard_of_prepared, plan_for
+from fauna.router.verdicts import Arguments
 from fauna.rowstore.steps import Steps
 from fauna.session.charset import LONG_BYTES
 from fauna.session.statement import Params
@@ -47,13 +47,13 @@ class ShardPrepared:
         session = self._statements.session
         if self._contexts.get(number) != context or session.storage.catalog.slots.shards == 1:
             return None
-        params = self._plain_arguments(number, payload)
-        if params is None:
+        params, statement = self._plain_arguments(number, payload), self._local_statements.find(number)
+        if params is None or statement is None:
             return None
         prepared = session.prepared.must_get(number, "mysqld_stmt_execute")
-        route, text = self._statements.routed_to(prepared.text, partial(only_shard_of_prepared, session, prepared, params))
-        statement = self._local_statements.find(number)
-        if not route.passes or statement is None or has_too_many_groups(route.hazards, text, (payload,)):
+        find_shard = partial(only_shard_of_prepared, session, prepared, params)
+        route, text = self._statements.routed_prepared(prepared.text, Arguments(statement.types, lambda: params), find_shard)
+        if not route.passes:
             return None
         self._passed[number] = statement.types, [(sql_type, None) for sql_type, _ in params]
         return route, text
@@ -69,7 +69,7 @@ class ShardPrepared:
         if types != statement.types or statement.has_long_data or statement.cursor is not None:
             return None
         key, codes = key_of(session, plan_for(session, prepared, params)), argument_codes(types, self._charsets.client)
-        route = self._statements.plain_route_to_shards(prepared.text)
+        route = self._statements.plain_route_to_shards(prepared.text, Arguments(types))
         if key is None or codes is None or route is None:
             return None
         copies = [each.remembered.prepared.get(number) if each is not None else None for each in sessions]

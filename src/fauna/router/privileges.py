@@ -14,6 +14,7 @@ from fauna.router.binding import bind, binding_only
 from fauna.router.name_capture import may_capture
 from fauna.router.route_cache import TEXT_CHARACTERS_MAX
 from fauna.session.accounts.names import lacks
+from fauna.session.charset import LONG_BYTES
 from fauna.session.privileges.check import may_explain, must_hold
 from fauna.session.session import CACHED, Session
 from fauna.session.statements.dispatch import KINDS
@@ -57,7 +58,7 @@ class PrivilegeChecker:
     def _binds(self, text: str, flags: int) -> bool:
         session = self._session
         try:
-            with binding_only(session, text):
+            with binding_only(session, text, inline=len(text) <= LONG_BYTES):
                 statement = parse_full(text, flags).statement
                 return self._is_held(statement) and not may_capture(
                     statement, session.storage.catalog, session.database or "", partial(lacks, session),

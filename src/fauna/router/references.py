@@ -7,7 +7,6 @@ from typing import Final
 from fauna.catalog.mariadb import ROW_KEY
 from fauna.parser import ast
 from fauna.parser.trees import walk
-from fauna.router.hazards import Hazard, hazard_of
 from fauna.sql.bind.expressions.functions import NOT_IN_MARIADB, is_built_in
 
 Name = tuple[str | None, str]
@@ -24,7 +23,6 @@ _OF_THE_SERVER: Final = frozenset({
     "MASTER_POS_WAIT", "MASTER_GTID_WAIT", "BINLOG_GTID_POS", "WSREP_LAST_WRITTEN_GTID", "WSREP_LAST_SEEN_GTID",
     "WSREP_SYNC_WAIT_UPTO_GTID", "LOAD_FILE",
 })  # fmt: skip
-_REGEX_FUNCTIONS: Final = frozenset({"REGEXP_INSTR", "REGEXP_SUBSTR"})  # the others never pass through
 _STATE_NODES: Final = (ast.SystemVariable, ast.UserVariable, ast.AssignVariable, ast.NextValue, ast.SetValue, ast.SystemTime)
 
 
@@ -33,35 +31,22 @@ class StatementReferences:
 
     relations   the tables and views, including names that may be WITH queries
     with_names  the names of its WITH queries, in lower case; `with_clauses` counts the clauses
-    calls       the built-in functions, by name
-    functions   the other functions
-    hazards     those of its expressions
+    functions   the functions that are not built in
     locks       it has a locking read
-    reads_local_time  a function turns a local time into an instant
-    lists_text_rows   an IN list has several rows that may hold strings
-    searches    the lower-case columns of each full-text search
-    reads_defaults    it has DEFAULT(column)
-    has_regex   it matches a regular expression
-    collations  the lower-case names in its COLLATE clauses
+    names_partitions  it has a PARTITION clause
     refused     what it uses that a cluster does not have, or ""
+    needs_query_node  it uses state or a name that means something else on a data node
     """
 
     def __init__(self, tree: object) -> None:
         self.relations: dict[Name, None] = {}
         self.with_names: set[str] = set()
         self.with_clauses = 0
-        self.calls: set[str] = set()
         self.functions: dict[Name, None] = {}
         self.refused = ""
-        self.hazards = Hazard.NONE
-        self.searches: set[frozenset[str]] = set()
-        self.collations: set[str] = set()
-        self.locks = self.reads_defaults = self.reads_local_time = self.lists_text_rows = self.has_regex = False
-        self._has_state = self._differs = False
+        self.locks = self.names_partitions = self.needs_query_node = False
         for node in walk(tree):
             self._use(node)
-            if hazard := hazard_of(node):
-                self.hazards |= hazard
 
     def _use(self, node: object) -> None:
         if isinstance(node, ast.TableName):
@@ -74,45 +59,16 @@ class StatementReferences:
             if node.schema is None and node.name.upper() in _OF_THE_SERVER:
                 self.refused = node.name.upper()
             elif node.schema is None and (is_built_in(node.name) or node.name in _OF_THE_SESSION):
-                self.calls.add(node.name)
-                self.reads_local_time |= node.name == "UNIX_TIMESTAMP" and bool(node.args)
-                self._differs |= node.written == "->" or node.name == "REGEXP_REPLACE"  # JSON types, and $1
-                self._differs |= node.name in NOT_IN_MARIADB
-                self.has_regex |= node.name in _REGEX_FUNCTIONS
+                self.needs_query_node |= node.name in _OF_THE_SESSION or node.name in NOT_IN_MARIADB
             else:
                 self.functions[node.schema, node.name] = None
         elif isinstance(node, ast.Name):
-            self._differs |= node.parts[-1].lower() == ROW_KEY  # MariaDB could resolve it to the hidden column
+            self.needs_query_node |= node.parts[-1].lower() == ROW_KEY  # MariaDB could resolve it to the hidden column
         elif isinstance(node, ast.Join):
-            self._differs |= any(column.lower() == ROW_KEY for column in node.using)
-        elif isinstance(node, ast.InList) and len(node.items) > 1 and isinstance(node.items[0], ast.RowExpr):
-            self.lists_text_rows |= not all(map(_has_only_integers, node.items))
-        elif isinstance(node, ast.Binary):
-            self.has_regex |= node.op == "REGEXP"
-        elif isinstance(node, ast.Collate):
-            self.collations.add(node.collation.lower())
+            self.needs_query_node |= any(column.lower() == ROW_KEY for column in node.using)
+        elif isinstance(node, (ast.NamedTable, ast.Insert)):
+            self.names_partitions |= bool(node.partitions)
         elif isinstance(node, ast.Locking):
             self.locks = True
-        elif isinstance(node, ast.DefaultValue):
-            self.reads_defaults |= node.column is not None
-        elif isinstance(node, ast.Match):
-            self.searches.add(frozenset([column.parts[-1].lower() for column in node.columns]))
         elif isinstance(node, _STATE_NODES) or isinstance(node, ast.Select) and node.into_variables:
-            self._has_state = True
-        elif isinstance(node, ast.Select) and node.rollup:  # MariaDB cannot sort its rows, and gives windows wrong ones
-            self._differs |= bool(node.order_by) or any(isinstance(each, ast.WindowCall) for each in walk(node.items))
-        elif isinstance(node, ast.Select) and isinstance(node.source, ast.DerivedTable):
-            # MariaDB 10.11 crashes on `(SELECT … LIMIT 1) ORDER BY (SELECT …)`.
-            is_sorted_again = node.source.alias == ast.PARENTHESIZED
-            self._differs |= is_sorted_again and any(isinstance(each, ast.Query) for each in walk(node.order_by))
-
-    @property
-    def uses_session(self) -> bool:
-        """Tell whether it reads or changes state that only the query node has, or means something else in MariaDB."""
-        return self._has_state or self._differs or not self.calls.isdisjoint(_OF_THE_SESSION)
-
-
-def _has_only_integers(node: ast.Expr) -> bool:
-    if isinstance(node, ast.RowExpr):
-        return all(map(_has_only_integers, node.items))
-    return isinstance(node, ast.Literal) and node.kind is ast.LiteralKind.INTEGER
+            self.needs_query_node = True

@@ -65,7 +65,7 @@ class Routes:
         for segment in {each.digest: each for each in normalized.more}.values():
             if route.with_names or replace(self._of_segment(segment, flags, system, watch), digest=route.digest) != route:
                 return scanned_under(watch, _route, text, flags, system)
-        return route
+        return replace(route, segmented=True) if route.passes else route
 
     def _of_segment(self, normalized: Normalized, flags: int, system: str, watch: Watch) -> Route:
         key = (normalized.digest, flags, system)

@@ -28,11 +28,11 @@ from fauna.router.backend.replicas import Replicas
 from fauna.router.backend.replies import replies_of
 from fauna.router.backend.session import CALLING_QUERY, READ, BackendSession
 from fauna.router.backend.session_state import BackendSessionState
-from fauna.router.binding import may_return_bits
+from fauna.router.binding import limit_routing
 from fauna.router.classify import LOCAL, Route, combined
 from fauna.router.dialect import Dialect
 from fauna.router.metadata.kills import Kills
-from fauna.router.pass_through import PassThrough
+from fauna.router.pass_through import Engines, PassThrough
 from fauna.router.plain_text import may_have_comments, may_split_characters, must_have_plain_names, without_comments
 from fauna.router.privileges import PrivilegeChecker
 from fauna.router.route_cache import Routes
@@ -40,6 +40,7 @@ from fauna.router.row_link import RowLink
 from fauna.router.shards.groups import ShardGroups
 from fauna.router.shards.reads import ShardReaders, only_shard
 from fauna.router.shards.writes import DirectWrites
+from fauna.router.verdicts import UNSUPPORTED, Arguments, SlowBinding, Verdicts, admits
 from fauna.rowstore.direct_writes import DirectPlans
 from fauna.rowstore.statements import Transaction
 from fauna.session import lifecycle
@@ -48,9 +49,12 @@ from fauna.session.diagnostics import LOST
 from fauna.session.long_planning import LONG_CHARACTERS
 from fauna.session.privileges.restrictions import check_restrictions
 from fauna.session.session import Session
+from fauna.session.status.session_counters import PASSED
+from fauna.sql.pass_through.verdict import Verdict
 
 _UTF8: Final = ("utf8mb4", "utf8mb3")
 _WIDE: Final = ("utf16", "utf16le", "utf32", "ucs2")
+_ONLY_ON_SERVER: Final = Verdict("")
 _ACCEPTED_MAX: Final = 4096
 _TIME_LIMIT_S_MAX: Final = 31_536_000.0  # of MariaDB's max_statement_time
 
@@ -68,6 +72,7 @@ class Shared(NamedTuple):
 
     routes: Routes
     pass_through: PassThrough
+    verdicts: Verdicts
     kills: Kills
     replicas: Replicas
     status: PrimaryStatus
@@ -117,7 +122,7 @@ class RouterSession:
         """Return the route of a client's text and, if it passes through, the only text that may be sent for it.
 
         several: the client may send more than one statement in a text.  to_any_shard: the route is used once, so it may depend
-        on the literals.  Raise SqlError if a cluster does not support the text."""
+        on the literals.  Raise SqlError if a cluster does not support the text, or SlowBinding."""
         if several and ";" in text and len(texts := self.session.split(text)) > 1:
             security = self.session.security
             if security.granted_privileges is not None or security.restricted:
@@ -130,13 +135,16 @@ class RouterSession:
             return combined([route for route, _ in found]), ";".join([each for _, each in found])
         return self._routed(text, to_any_shard)
 
-    def routed_to(self, text: str, find_shard: Callable[[], int | None]) -> tuple[Route, str]:
-        """Route one execution of a prepared statement, whose arguments decide the shard."""
-        return self._routed(text, True, find_shard)
+    def routed_prepared(
+        self, text: str, arguments: Arguments, find_shard: Callable[[], int | None] | None = None
+    ) -> tuple[Route, str]:
+        """Route a statement that is being prepared, or one execution whose arguments decide the shard."""
+        return self._routed(text, find_shard is not None, find_shard, arguments)
 
     def _routed(
-        self, sent: str, to_any_shard: bool = False, find_shard: Callable[[], int | None] | None = None
-    ) -> tuple[Route, str]:
+        self, sent: str, to_any_shard: bool = False, find_shard: Callable[[], int | None] | None = None,
+        arguments: Arguments | None = None,
+    ) -> tuple[Route, str]:  # fmt: skip
         session = self.session
         flags = session.current_scope().flags
         try:
@@ -144,7 +152,7 @@ class RouterSession:
         except SqlError:
             return LOCAL, sent
         if len(text) > LONG_CHARACTERS:
-            self._limit_routing()
+            limit_routing(session)
         route = self._shared.routes.find(text, flags, session.database, session.watch)
         if not route.passes:
             return route, sent
@@ -152,7 +160,7 @@ class RouterSession:
             route = replace(route, command=CALLING_QUERY, is_repeatable=False)
         if to_any_shard and session.storage.catalog.slots.shards > 1:
             route = self._on_its_shard(route, text, find_shard or partial(only_shard, session, text))
-        if not self.may_pass(route, text):
+        if not self.may_pass(route, text, arguments):
             return self._shared.routes.variant(route, passes=False), sent
         if len(text) > LONG_CHARACTERS and (stopped := session.watch.stop_reason()) is not None:
             raise stopped  # MariaDB has not seen the statement, so it cannot stop it
@@ -164,14 +172,6 @@ class RouterSession:
     def _is_read_that_may_write(self, route: Route) -> bool:
         """Tell whether a statement that is routed as a read may write through a stored function."""
         return route.command is READ and self._shared.pass_through.calls_functions(self.session, route)
-
-    def _limit_routing(self) -> None:
-        """Start the time limit for routing a long text.  Outside a statement, as in PREPARE, an earlier KILL is forgotten."""
-        watch = self.session.watch
-        is_killed = watch.interrupted and self.session.routed is not None
-        watch.clear(max_statement_time_s=self.session.variables.values["max_statement_time"])
-        if is_killed:
-            watch.interrupt()
 
     def time_limit_s(self, route: Route) -> float:
         """Return the limit that a query's text must carry, or 0: MariaDB lacks max_execution_time."""
@@ -191,39 +191,64 @@ class RouterSession:
         is_reachable = shard is not None and shards.is_up(shard) and (self.is_synced or shards.is_up(0))
         return self._shared.routes.variant(route, shard=shard) if shard is not None and is_reachable else route
 
-    def may_pass(self, route: Route, text: str) -> bool:
-        """Tell whether the session's state, the catalog and the account allow a statement to pass through now."""
+    def may_pass(self, route: Route, text: str, arguments: Arguments | None = None) -> bool:
+        """Tell whether a statement may pass through now.  arguments: those of a prepared statement.  Raise SlowBinding."""
         session = self.session
-        transactions, values = session.transactions, session.variables.values
-        if session.storage.catalog.slots.shards > 1 and route.shard < 0 or session.security.audited:
+        if not (self._is_transaction_shared(route) and self._are_settings_shared(route)):
             return False
-        if transactions.is_xa or self._shared.shards.coordination.xa.mode.is_on and not self._is_autocommit_read(route):
+        if route.controls:
+            return True
+        verdict = self.verdict(route, text, arguments)
+        if verdict is None or verdict.guards and not admits(verdict, text, session.scope.flags, arguments):
+            return False
+        return session.security.granted_privileges is None or self._is_authorised(route, text)
+
+    def verdict(self, route: Route, text: str, arguments: Arguments | None = None) -> Verdict | None:
+        """Return the verdict under whose guards MariaDB may run a statement; None if the query node must.
+
+        Types do not count if only MariaDB can run it, or while those of its parameters are unknown."""
+        session = self.session
+        engines = self._shared.pass_through.engines(session, route)
+        if engines is Engines.QUERY_NODE or self._is_read_that_may_write(route):
+            return None
+        if engines is Engines.MARIADB and session.security.granted_privileges is None:
+            return _ONLY_ON_SERVER
+        verdict = self._shared.verdicts.find(session, route, text, arguments)
+        if verdict is UNSUPPORTED and route.names_partitions and session.security.granted_privileges is None:
+            return _ONLY_ON_SERVER  # the query node cannot compute the hash of every partitioning key
+        if engines is Engines.MARIADB or arguments is not None and arguments.is_pending:
+            return _ONLY_ON_SERVER if verdict.is_harmless else None
+        return None if verdict.unlisted else verdict
+
+    def _is_transaction_shared(self, route: Route) -> bool:
+        """Tell whether one backend connection can run the statement as a part of the session's transaction."""
+        session = self.session
+        transactions = session.transactions
+        is_on_one_shard = session.storage.catalog.slots.shards == 1 or route.shard >= 0
+        is_xa = transactions.is_xa or self._shared.shards.coordination.xa.mode.is_on and not self._is_autocommit_read(route)
+        if is_xa or not is_on_one_shard:
             return False
         self._forget_aborted()
         if transactions.explicit:
-            if route.controls or transactions.read_only and (route.command.writes and not _is_query(route) or route.locks):
-                return False
-        elif transactions.next.isolation is not None or transactions.next.read_only is not None:
-            return False
-        keeps_warnings = not (route.relations or route.controls or route.functions or route.procedure)
-        if keeps_warnings and self._may_have_warnings():
-            return False
-        if route.controls and (self._store.holds_table_locks or values["completion_type"] != "NO_CHAIN"):
-            return False
-        if values["plan_all_statements"] or values["insert_id"] or values["rand_seed1"] or values["rand_seed2"]:
-            return False
-        if values["system_versioning_asof"] != "DEFAULT" and (route.relations or route.functions or route.procedure):
-            return False
-        if self._refused and self._refused == self._link.settings.for_pass_through() or values["character_set_results"] in _WIDE:
-            return False
-        if route.loads and values["character_set_database"] != session.database_charset():  # entering a database resets it
-            return False
-        if not self._shared.pass_through.allows(session, route, text) or self._is_read_that_may_write(route):
-            return False
-        return session.security.granted_privileges is None or route.controls or self._is_authorised(route, text)
+            changes = route.command.writes and not _is_query(route) or route.locks
+            return not (route.controls or transactions.read_only and changes)
+        is_plain = transactions.next.isolation is None and transactions.next.read_only is None
+        if route.controls:
+            return is_plain and not self._store.holds_table_locks and session.variables.values["completion_type"] == "NO_CHAIN"
+        return is_plain
 
-    def may_return_bits(self, route: Route, text: str) -> bool:
-        return self._shared.pass_through.reads_bits(self.session, route) and may_return_bits(self.session, text)
+    def _are_settings_shared(self, route: Route) -> bool:
+        """Tell whether the backend connection can have all of the session's state that the statement depends on."""
+        session = self.session
+        values, opens_tables = session.variables.values, route.relations or route.functions or route.procedure
+        return not (
+            values["plan_all_statements"] or session.security.audited
+            or values["insert_id"] or values["rand_seed1"] or values["rand_seed2"] or values["character_set_results"] in _WIDE
+            or self._refused and self._refused == self._link.settings.for_pass_through()
+            or opens_tables and values["system_versioning_asof"] != "DEFAULT"
+            or not (opens_tables or route.controls) and self._may_have_warnings()  # such a statement keeps them
+            or route.loads and values["character_set_database"] != session.database_charset()  # entering a database resets it
+        )  # fmt: skip
 
     def _may_have_warnings(self) -> bool:
         """Tell whether SHOW WARNINGS could list something now, from the local session or from an unread outcome."""
@@ -255,16 +280,16 @@ class RouterSession:
         """Return the route if a relay thread may forward the text unchanged until the catalog or the privileges change."""
         try:
             route, sent = self._routed(text)
-        except SqlError:
+        except SqlError, SlowBinding:
             return None
         return route if route.passes and sent is text else None
 
-    def plain_route_to_shards(self, text: str) -> Route | None:
+    def plain_route_to_shards(self, text: str, arguments: Arguments | None = None) -> Route | None:
         """Do the same for a query whose shard the thread chooses."""
         self.server.begin_routing()
         try:
-            route, sent = self._routed(text, True, _first_shard)
-        except SqlError:
+            route, sent = self._routed(text, True, _first_shard, arguments)
+        except SqlError, SlowBinding:
             return None
         return route if route.passes and route.shard >= 0 and sent is text else None
 
@@ -335,6 +360,7 @@ class RouterSession:
         """Record statements that have passed through."""
         for name in route.counted:
             self.session.status_counters.count(name, times)
+        self.session.status_counters.count(PASSED, times)
         answered = self._answered = server or self.server
         flags = self._outcome_of_insert(route) if route.outcome & INSERTS else route.outcome
         answered.unread |= flags

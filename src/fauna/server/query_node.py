@@ -45,6 +45,7 @@ from fauna.router.route_cache import Routes
 from fauna.router.session import RouterSession, Shared
 from fauna.router.shards.groups import ShardGroups
 from fauna.router.shards.mover import ClusterMover
+from fauna.router.verdicts import Verdicts
 from fauna.rowstore.direct_writes import DirectPlans
 from fauna.scheduler.ports import Ports, advertised_address
 from fauna.server.initial_sql import InitialSql, scripts_in
@@ -164,7 +165,7 @@ async def _serve(
     number_short_uuids(node_number)
     replicas = Replicas(primary, pool, control, name, tls)
     status = PrimaryStatus(control, instance.sessions.counters)
-    shared = Shared(Routes(), PassThrough(), kills, replicas, status, set(), shards, DirectPlans())
+    shared = Shared(Routes(), PassThrough(), Verdicts(), kills, replicas, status, set(), shards, DirectPlans())
     mover = ClusterMover(shards, catalog.changing_slots)
     instance.node = services = NodeServices(instance, shards, globals_, mover)
     catalog.publisher.await_copies = services.chain.await_copies

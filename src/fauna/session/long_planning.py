@@ -78,7 +78,7 @@ def preparing(session: State, text: str) -> Iterator[None]:
         yield
         return
     before = session.statement
-    session.statement = Statement(text, (), _is_on_loop(), time.time())
+    session.statement = Statement(text, (), is_on_loop(), time.time())
     session.watch.clear(max_statement_time_s=session.variables.values["max_statement_time"])
     try:
         yield
@@ -86,7 +86,8 @@ def preparing(session: State, text: str) -> Iterator[None]:
         session.statement = before
 
 
-def _is_on_loop() -> bool:
+def is_on_loop() -> bool:
+    """Tell whether this thread runs the event loop."""
     import asyncio
 
     try:

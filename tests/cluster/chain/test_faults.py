@@ -192,9 +192,7 @@ def test_history_and_streams_span_resharding():
         run(client, "CREATE TABLE rates (id INT PRIMARY KEY, n INT) BROADCAST", "INSERT INTO rates VALUES (1, 1), (2, 2)")
         timeline = Timeline(client)
         timeline.record("one shard")
-        run(client, "UPDATE rates SET n = 0", "CREATE TABLE towns (name VARCHAR(9) COLLATE utf8mb4_myanmar_ci)")
-        assert "utf8mb4_myanmar_ci" in cluster.run("add-shard", succeeds=False)
-        run(client, "DROP TABLE towns")
+        run(client, "UPDATE rates SET n = 0")
         with bank.Bank(lambda: cluster.connect(database="shop")) as clients:
             _await_transfers(clients)
             cluster.run("add-shard")

@@ -45,7 +45,7 @@ def copied(client) -> None:
 def test_every_state_is_read_back(client):
     timeline = Timeline(client)
     timeline.run(
-        "CREATE TABLE p (name VARCHAR(9) PRIMARY KEY, n DECIMAL(30, 2), twice DOUBLE AS (n * 2) STORED, up TEXT AS (n + 1))",
+        "CREATE TABLE p (name VARCHAR(9) PRIMARY KEY, n DECIMAL(30, 2), twice DOUBLE AS (n * 2) STORED, up DECIMAL(31, 2) AS (n + 1))",
         "CREATE TABLE c (id INT PRIMARY KEY, p VARCHAR(9), FOREIGN KEY (p) REFERENCES p (name) ON DELETE CASCADE ON UPDATE CASCADE)",
         "CREATE TABLE g (c INT, at TIMESTAMP(3) NULL, FOREIGN KEY (c) REFERENCES c (id) ON DELETE SET NULL)",
         "INSERT INTO p (name, n) VALUES ('a', 1), ('b', 2), ('c', 3);; INSERT INTO c VALUES (1, 'A'), (2, 'b'), (3, 'b')",
@@ -339,11 +339,9 @@ def test_random_ddl_mistakes_are_undone(client, seeds):
 
 
 def test_flashback_keeps_generated_values(client):
-    run(client, "SET time_zone = '+05:00'", "CREATE TABLE t (at TIMESTAMP NULL, day DATE AS (DATE(at)) STORED, v INT AS (1))")
+    run(client, "SET time_zone = '+05:00'", "CREATE TABLE t (at DATETIME, day DATE AS (DATE(at)) STORED, v INT AS (1))")
     run(client, "INSERT INTO t (at) VALUES ('2020-01-02 01:00')", "SET @then = UNIX_TIMESTAMP(NOW(6))", "DELETE FROM t")
-    run(client, "SET time_zone = '+00:00'")
-    assert errno(client, "FLASHBACK TABLE t TO TIMESTAMP FROM_UNIXTIME(@then)") == 1235
-    run(client, "SET time_zone = '+05:00'", "FLASHBACK TABLE t TO TIMESTAMP FROM_UNIXTIME(@then)")
+    run(client, "SET time_zone = '+00:00'", "FLASHBACK TABLE t TO TIMESTAMP FROM_UNIXTIME(@then)")
     assert rows(client, "SELECT DAY(day) FROM t") == [(2,)]
 
 
@@ -369,14 +367,11 @@ def test_history_has_the_values_that_a_rebuild_has_rounded(client, ddl):
     assert rows(client, f"{query} FOR SYSTEM_TIME AS OF NOW(6)") == rows(client, query) and problems(client) == []
 
 
-def test_generated_columns_follow_the_sessions_date_modes(client):
-    run(client, "CREATE TABLE t (id INT PRIMARY KEY, d DATE, x VARCHAR(10), g DATE AS (CAST(x AS DATE)) STORED)")
-    assert errno(client, "INSERT INTO t (id, x) VALUES (1, '2020-02-31')") == 1292
-    run(client, "INSERT IGNORE INTO t (id, x) VALUES (1, '2020-02-31')", "SET @then = NOW(6)", "DELETE FROM t")
-    run(client, "FLASHBACK TABLE t TO TIMESTAMP @then")
+def test_history_keeps_an_invalid_date(client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, d DATE)")
     run(client, "SET STATEMENT sql_mode = 'ALLOW_INVALID_DATES' FOR INSERT INTO t (id, d) VALUES (2, '2020-02-31')")
     run(client, *[f"UPDATE t SET id = {number + 1} WHERE id = {number}" for number in range(2, 8)])
-    assert rows(client, "SELECT id, CONCAT(d), g FROM t") == [(1, None, None), (8, "2020-02-31", None)]
+    assert rows(client, "SELECT id, CONCAT(d) FROM t FOR SYSTEM_TIME AS OF NOW(6)") == [(8, "2020-02-31")]
 
 
 def test_a_waiting_stream_gets_a_transaction_that_can_be_proved(cluster, client):
@@ -412,16 +407,6 @@ def test_a_statement_prepared_in_the_present_reads_the_past(cluster, client):
             other.cursor().execute(f"SET system_versioning_asof = {time}")
             cursor.execute("SELECT COUNT(*) FROM shop.t WHERE id > ?", (2,))
             assert cursor.fetchall() == [(count,)]
-
-
-def test_a_routine_that_only_mariadb_understands_does_not_read_the_present_instead_of_the_past(cluster, client):
-    if any(node["shard"] for node in cluster.nodes().values()):
-        pytest.skip("only a cluster with one shard accepts such a routine")
-    query = "SELECT COLUMN_JSON(COLUMN_CREATE('a', v)) FROM q"
-    run(client, "CREATE TABLE q (id INT PRIMARY KEY, v INT)", f"CREATE PROCEDURE p() {query}")
-    run(client, f"CREATE FUNCTION f() RETURNS TEXT READS SQL DATA RETURN ({query})", "SET system_versioning_asof = NOW(6)")
-    assert [errno(client, sql) for sql in ("CALL p()", "SELECT f()", "SET @a = f()", "DO f()")] == [1235] * 4
-    assert run(client, "SET system_versioning_asof = DEFAULT", "SELECT f()") == [(None,)]
 
 
 def test_inet6_has_one_spelling(client):
@@ -539,47 +524,6 @@ def test_a_query_node_with_a_wrong_clock_does_not_move_the_chain_into_the_future
     until(lambda: run(client, "SELECT * FROM t FOR SYSTEM_TIME AS OF NOW(6)"), "the row is in the future")
 
 
-def test_an_unsupported_collation_affects_only_its_table(client):
-    create = "CREATE TABLE thai (id INT PRIMARY KEY, s VARCHAR(9) COLLATE utf8mb4_thai_520_w2)"
-    if len(run(client, "SELECT * FROM fauna.shards")) > 1:  # the query node would have to compare the texts
-        assert errno(client, create) == 1235
-        return
-    run(client, create)
-    with suppress(pymysql.NotSupportedError):  # unless it passes through, the query node would have to compare the texts
-        run(client, "INSERT INTO thai VALUES (1, 'x')")
-    run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
-    assert len(run(client, "SELECT * FROM t FOR SYSTEM_TIME ALL")) == 1
-    assert errno(client, "SELECT id FROM thai FOR SYSTEM_TIME ALL") == 1235
-
-
-def test_a_table_that_only_mariadb_has_altered(cluster, client):
-    if cluster.shards > 1:
-        pytest.skip("a cluster with several shards refuses these statements")
-    timeline, start = Timeline(client), now(client)
-    timeline.run(
-        "CREATE TABLE t (id INT PRIMARY KEY, n INT, s VARCHAR(9)) SYSTEM_VERSIONING_RETENTION = '9 days';; "
-        "INSERT INTO t VALUES (1, 2, 'a')",
-        "CREATE TABLE u (a INT PRIMARY KEY, b INT);; INSERT INTO u VALUES (1, 2)",
-        "ALTER TABLE t CONVERT TO CHARACTER SET binary;; INSERT INTO t VALUES (2, 3, 'b')",
-        "ALTER TABLE u ADD x INT DEFAULT 7 AFTER a, CONVERT TO CHARACTER SET binary",
-    )
-    timeline.check()
-    assert [each["op"] for each in events(client, start, "shop.t")] == ["ddl", "c", "ddl", "t", "c", "c"]
-    [(position, _)] = run(client, "CALL fauna.changes('now', 1, 0, 'shop.t')")
-    with cluster.connect(database="shop") as other:
-        run(other, "ALTER TABLE t MODIFY s VARCHAR(9) COLLATE utf8mb4_myanmar_ci")
-    for _ in range(2):  # the stream that is open, and a new one
-        assert errno(client, f"CALL fauna.changes('{position}', 9, 0, 'shop.t')") == 1235
-    (altered,) = events(client, f"'{position}'")
-    assert {each["inEvents"] for each in altered["tableChanges"][0]["table"]["columns"]} == {False}
-    timeline = Timeline(client)
-    timeline.run("ALTER TABLE t MODIFY s VARCHAR(9) COLLATE utf8mb4_bin")
-    timeline.check()
-    assert [each["op"] for each in events(client, f"'{position}'", "shop.t")] == ["ddl", "ddl", "t", "c", "c"]
-    assert "9 days" in run(client, "SHOW CREATE TABLE t")[0][1]
-    assert problems(client) == []
-
-
 def test_the_console_has_history(cluster, client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", f"INSERT INTO t {SIX}")
     api = Client(cluster.nodes()["query1"]["http_port"]).logged_in()
@@ -593,12 +537,6 @@ def test_later_rows_do_not_get_the_ids_of_restored_ones(client):
     then = now(client)
     run(client, "TRUNCATE t", "INSERT INTO t (v) VALUES (100)", f"FLASHBACK TABLE t TO TIMESTAMP {then}")
     assert run(client, "REPLACE INTO t (v) VALUES (5)", "SELECT v FROM t ORDER BY id") == [(n,) for n in range(1, 6)]
-
-
-def test_a_delete_in_another_time_zone_raises_no_alarm(client):
-    run(client, "CREATE TABLE zoned (id INT PRIMARY KEY, at TIMESTAMP, g DATETIME AS (at) STORED, KEY (g))")
-    run(client, "SET time_zone = '+05:45'", "INSERT INTO zoned (id, at) VALUES (1, '2024-01-01')", "SET time_zone = '+00:00'")
-    assert "zoned" not in str(run(client, "DELETE FROM zoned WHERE id = 1", "CALL fauna.verify()"))
 
 
 def test_a_dry_run_shows_a_conflicting_row_that_has_moved_or_was_respelled(client):

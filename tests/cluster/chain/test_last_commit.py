@@ -12,7 +12,6 @@ from fauna.wire.offload import STREAK_MAX
 from tests.api.client import Client
 from tests.cluster.chain.support import events, now, rows
 from tests.harness.server import PASSWORD
-from tests.harness.statements import errno
 from tests.router.shards.support import run
 
 pytestmark = pytest.mark.timeout(300)
@@ -101,20 +100,6 @@ def test_ddl_without_a_block_does_not_leave_the_earlier_name(client):
     )
     run(client, "ALTER TABLE p TRUNCATE PARTITION a")
     assert last_commit(client) is None
-
-
-def test_a_transaction_with_a_table_without_history_is_not_undone_in_part(cluster, client, table):
-    if len(run(client, "SELECT shard FROM fauna.shards")) > 1:
-        pytest.skip("only one shard accepts a collation that FaunaDB lacks")
-    run(
-        client,
-        "CREATE TABLE l (id INT PRIMARY KEY, s TEXT COLLATE utf8mb4_myanmar_ci, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE)",
-    )
-    for script in ("BEGIN; UPDATE t SET n = 1; INSERT INTO l VALUES (1, ''); COMMIT", "DELETE FROM t WHERE id = 1"):
-        run(client, *script.split("; "))
-        assert errno(client, f"FLASHBACK TRANSACTION '{last_commit(client)}'") == 1525
-    run(client, "DROP TABLE l", "UPDATE t SET n = 2")
-    assert run(client, f"FLASHBACK TRANSACTION '{last_commit(client)}'", "SELECT MAX(n) FROM t") == [(1,)]
 
 
 def test_undoing_it_restores_the_state_before_the_last_write(cluster, client, table):

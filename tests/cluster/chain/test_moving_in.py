@@ -39,7 +39,7 @@ _OBJECTS = (
     "GRANT SELECT (a, `b, c`), DELETE ON kept TO eve", "DROP TABLE gone", "ALTER TABLE kept DROP a",
     "CREATE TABLE hosts (ip INET6 PRIMARY KEY)", "INSERT INTO hosts VALUES ('::1.2.3.4'), ('1:0:2:3:4:5:6:7')",
     "CREATE TABLE marks (e ENUM('a', ''), f FLOAT DEFAULT 1.2345678)", "INSERT IGNORE INTO marks (e) VALUES ('z')",
-    "CREATE TABLE visits (id INT PRIMARY KEY, at TIMESTAMP, h INT AS (HOUR(at)) STORED, n INT AS (-id)) TIME_ZONE = '+09:00'",
+    "CREATE TABLE visits (id INT PRIMARY KEY, at TIMESTAMP, h BIGINT AS (UNIX_TIMESTAMP(at)) STORED, n INT AS (-id)) TIME_ZONE = '+09:00'",
     "CREATE TABLE large (id INT AUTO_INCREMENT PRIMARY KEY, text VARCHAR(99))",
 )  # fmt: skip
 
@@ -97,7 +97,7 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
             assert process.wait() == 0
             notes = process.stdout.read()
             assert "marks.e: the invalid ENUM value" in notes
-            assert "not '+09:00'" in notes and "visits.h: the values" in notes and "visits.n" not in notes
+            assert "visits." not in notes
             last = checkpoint.parse(notes.partition("names: ")[2].splitlines()[0])
             assert {each.shard: each.head.hex() for each in last.shards} == {
                 row[0]: row[2] for row in run(old, "CALL fauna.chain_heads()")

@@ -76,7 +76,7 @@ def test_prepared_queries_and_their_types(asker):
 
 
 def test_the_outcome_is_that_of_the_last_shard(asker):
-    warns = "SELECT name + n FROM t WHERE id = {}".format
+    warns = "SELECT n / (n - n) FROM t WHERE id = {}".format
     asker.text(warns(0))
     for found, missing in ((ON[1][0], ON[2][9]), (ON[2][0], ON[0][9])):
         for keys, count in (((found, missing), "0"), ((missing, found), "1")):

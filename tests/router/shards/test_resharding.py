@@ -11,7 +11,7 @@ import pytest
 
 from tests.harness import NotAvailable, mariadb
 from tests.harness.statements import errno
-from tests.router.cluster import sharded_cluster
+from tests.router.cluster import INHERITED, sharded_cluster
 from tests.router.shards import bank
 from tests.router.shards.support import answer, is_settled, on_each, run, until
 
@@ -116,7 +116,8 @@ def test_copied_rows_keep_the_generated_values_of_their_writers(growing):
     )
     writers = [("+09:00", ""), ("+05:45", "NO_ZERO_IN_DATE"), ("-08:00", "ALLOW_INVALID_DATES")]
     with growing.node.connect(database="relay") as client:
-        run(client, f"CREATE TABLE visits ({columns}) PARTITION BY KEY (who)", f"CREATE TABLE copies ({columns}) BROADCAST")
+        run(client, f"CREATE TABLE visits ({columns}) {INHERITED} PARTITION BY KEY (who)")
+        run(client, f"CREATE TABLE copies ({columns}) {INHERITED} BROADCAST")
         for who, table in product(range(12), ("visits", "copies")):
             run(client, "SET time_zone = '{}', sql_mode = '{}'".format(*writers[who % 3]))
             rows = f"({who}, '2024-01-01 23:00:00', '2020-00-01'), ({who}, '2024-01-02 03:00:00', '2020-02-31')"
@@ -137,7 +138,8 @@ def _must_stop_before_rows_that_cannot_move(cluster, client):
         ("g CHAR(1) CHARSET ascii", "+00:00", "UPDATE relay.odd SET g = x'e9'", "Unicode"),
     ]:
         run(
-            client, f"CREATE OR REPLACE TABLE odd (who INT, at TIMESTAMP, {column}, PRIMARY KEY (who, at)) PARTITION BY KEY (who)"
+            client,
+            f"CREATE OR REPLACE TABLE odd (who INT, at TIMESTAMP, {column}, PRIMARY KEY (who, at)) {INHERITED} PARTITION BY KEY (who)",
         )
         for at in ("2024-01-01 23:00:00", "2024-01-02 03:00:00"):
             run(client, f"SET time_zone = '{zone}'", f"INSERT INTO odd (who, at) SELECT seq, '{at}' FROM seq_1_to_10")

@@ -73,6 +73,7 @@ def table_expression(text: str) -> str:
     """Return a default, check or generation expression in a form that survives in MariaDB's table definition.
 
     MariaDB stores `_latin1 x'E9'` as `_latin1'\\xE9'`, and reads that as the three characters xE9."""
+    text = _with_json_booleans(text)
     tokens = tokenize(text)
     for word, value in reversed(list(zip(tokens, tokens[1:], strict=False))):
         if word.key.startswith("_") and find_charset(word.key[1:].lower()) and not value.key and value.end > value.start:
@@ -80,6 +81,15 @@ def table_expression(text: str) -> str:
             if isinstance(literal, ast.Literal) and (other := _without_introducer(literal)):
                 text = text[: word.start] + other + text[value.end :]
     return expression(text)
+
+
+def _with_json_booleans(text: str) -> str:
+    """Write TRUE and FALSE as comparisons: MariaDB stores them as 1 and 0, which JSON functions take for numbers."""
+    tokens = tokenize(text) if "json_" in text.lower() else []
+    for before, word in reversed(list(zip(tokens, tokens[1:], strict=False))):
+        if word.key in ("TRUE", "FALSE") and before.key in ("(", ","):
+            text = f"{text[: word.start]}(1 = {int(word.key == 'TRUE')}){text[word.end :]}"
+    return text
 
 
 def _without_introducer(literal: ast.Literal) -> str | None:

@@ -11,7 +11,6 @@ from fauna.catalog.lineage import lineage
 from fauna.catalog.literals import quote_name
 from fauna.catalog.mariadb import ROW_KEY, SHARED, is_alias, needs_row_key
 from fauna.catalog.schema import Catalog, Relation, Sequence, Table, View
-from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb import definitions, programs
 from fauna.ddl.mariadb.alter import alter_table, method_clauses, unsupported_method
 from fauna.ddl.mariadb.definitions import name_of
@@ -118,20 +117,19 @@ def _create_table(statement: ast.CreateTable, change: Change) -> Script:
     table = change.made(statement.table)
     if not isinstance(table, Table):
         return Script()
+    if table.mariadb_only:
+        raise unsupported("CREATE TABLE … LIKE a table that only MariaDB understands; write the definition without its feature")
     must_not_need_plaintext(table)
     name = table.schema, table.name
     replaces = change.before.relation(*name) is not None
-    if table.mariadb_only and statement.like is not None:
-        create = f"CREATE TABLE {'IF NOT EXISTS ' * replaces}{name_of(table)} LIKE {quote_name(*change.resolve(statement.like))}"
-    else:
-        table = replace(table, row_key=needs_row_key(table, sharded=change.is_sharded))
-        change.after = change.after.with_relation(table)
-        create = definitions.create_table(change.on_server(table), statement.options, if_not_exists=replaces)
+    table = replace(table, row_key=needs_row_key(table, sharded=change.is_sharded))
+    change.after = change.after.with_relation(table)
+    create = definitions.create_table(change.on_server(table), statement.options, if_not_exists=replaces)
     if not replaces:
         return Script(Step(create), watched=(name,))
     trial = replace(table, schema=SHARED, name="trial", foreign_keys=())
     drop_trial = f"DROP TABLE IF EXISTS {name_of(trial)}"
-    tried = () if table.mariadb_only else (Step(definitions.create_table(trial, statement.options), drop_trial), Step(drop_trial))
+    tried = Step(definitions.create_table(trial, statement.options), drop_trial), Step(drop_trial)
     return replace(_replacing(f"DROP TABLE IF EXISTS {name_of(table)}", create, name), prepare=tried)
 
 
@@ -233,7 +231,7 @@ def _create_view(statement: ast.CreateView, change: Change) -> Script:
     if not isinstance(view, View):
         return Script()
     name = view.schema, view.name
-    if view.mariadb_only or change.copies_view and programs.may_copy(view):
+    if change.copies_view and programs.may_copy(view):
         change.after = change.after.with_relation(replace(view, on_server=True))
         return Script(programs.create_view(view), watched=(name,))
     if not _exists_on_server(change.before.relation(*name)):
@@ -274,17 +272,11 @@ def _database(statement: ast.CreateDatabase | ast.AlterDatabase | ast.DropDataba
 
 
 def _trigger(statement: CreateTrigger | DropTrigger, change: Change) -> Script:
-    """Create or drop a MariaDB-only trigger."""
+    """Drop a MariaDB-only trigger that the statement drops or replaces."""
     name = statement.trigger.name
     schema = next((table.schema for table in difference.made_tables(change.before, change.after)), "")
-    old, new = change.before.trigger(schema, name), change.after.trigger(schema, name)
-    if new is not None and _is_mariadb_only(new):
-        return Script(programs.create_trigger(*new), repeats=True)
-    return Script(programs.drop_trigger(schema, name), repeats=True) if _is_mariadb_only(old) else Script()
-
-
-def _is_mariadb_only(found: tuple[Table, Trigger] | None) -> bool:
-    return found is not None and found[1].mariadb_only
+    old = change.before.trigger(schema, name)
+    return Script(programs.drop_trigger(schema, name), repeats=True) if old is not None and old[1].mariadb_only else Script()
 
 
 _PLANNERS: Final[dict[type[ast.Statement], Callable[[Any, Change], Script]]] = {

@@ -12,7 +12,6 @@ from typing import Final
 from fauna.catalog.literals import quote_name, quote_text
 from fauna.catalog.mariadb import server_collation
 from fauna.catalog.schema import Catalog, Procedure, Table, View, is_reserved
-from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb.definitions import OF_THE_SESSION, expression
 from fauna.ddl.mariadb.script import Step
 from fauna.parser import ast, parse
@@ -64,15 +63,6 @@ def create_routine(routine: Procedure) -> Step:
         f"{routine.data_access} {'DETERMINISTIC ' * routine.deterministic}SQL SECURITY INVOKER\n{routine.body}"
     )
     return Step(text, settings=settings_of(routine.sql_mode, routine.collation_connection), optional=not routine.mariadb_only)
-
-
-def create_trigger(table: Table, trigger: Trigger) -> Step:
-    """Return the statement for a trigger that MariaDB runs."""
-    text = (
-        f"CREATE OR REPLACE TRIGGER {quote_name(table.schema, trigger.name)} {trigger.time} {trigger.event} "
-        f"ON {quote_name(table.schema, table.name)} FOR EACH ROW {trigger.body}"
-    )
-    return Step(text, settings=settings_of(trigger.sql_mode, trigger.collation_connection), database=table.schema)
 
 
 def drop_routine(routine: Procedure) -> Step:

@@ -15,6 +15,7 @@ from fauna.parser.lexer import tokenize
 from fauna.parser.trees import replaced, walk
 from fauna.sql.bind.expressions.functions import NOT_IN_MARIADB
 from fauna.sql.parameter_substitution import literal
+from fauna.sql.runtime.declared import GEOMETRIES
 from fauna.sqltypes import CHARS, INTEGERS, SqlType, Stored
 
 SETTINGS: Final = {
@@ -65,12 +66,20 @@ def differing_fill(old: Table, new: Table, *, has_default_cipher: bool) -> str:
     has_default_cipher: the session's block_encryption_mode is the only one that MariaDB has."""
     known = {column.number for column in old.columns}
     for column in [each for each in new.columns if each.default_expr and each.number not in known]:
-        if ignores_case(new, column.default_expr):
+        if column.declared.upper() in GEOMETRIES:  # MariaDB's stack does not bound the nesting of a geometry
+            return "a geometry"
+        if _ignores_case(new, column.default_expr):
             return f"a regular expression under {CASE_SENSITIVE}"
         for node in [each for each in walk(parse_expression(column.default_expr)) if isinstance(each, ast.Call)]:
             if _differs(node, has_default_cipher):
                 return "->" if node.written == "->" else node.name
     return ""
+
+
+def makes_geometries(old: Table, new: Table) -> bool:
+    """Tell whether a column's values become geometries, which only the query node validates in depth."""
+    others = {column.number for column in old.columns if column.declared.upper() not in GEOMETRIES}
+    return any(column.number in others and column.declared.upper() in GEOMETRIES for column in new.columns)
 
 
 def _differs(call: ast.Call, has_default_cipher: bool) -> bool:
@@ -81,10 +90,10 @@ def _differs(call: ast.Call, has_default_cipher: bool) -> bool:
         return not all(isinstance(zone, ast.Literal) for zone in call.args[1:])
     if call.name == "REGEXP_REPLACE":  # MariaDB does not expand $1
         return len(call.args) != 3 or not isinstance(call.args[2], ast.Literal) or "$" in str(call.args[2].value)
-    return call.written == "->" or call.name in NOT_IN_MARIADB
+    return call.written == "->" or call.name in NOT_IN_MARIADB or call.name in ("EXTRACTVALUE", "UPDATEXML", "SFORMAT")
 
 
-def ignores_case(table: Table, expression: str) -> bool:
+def _ignores_case(table: Table, expression: str) -> bool:
     """Tell whether a table's expression may match a regular expression under `CASE_SENSITIVE`."""
     if not SETTINGS["default_regex_flags"] & {token.key for token in tokenize(expression)}:
         return False
@@ -99,18 +108,6 @@ def _constant(sql_type: SqlType, value: Stored) -> ast.Expr:
         clause = charset_clause(sql_type.collation)
         return parse_expression(f"CAST({deparse(plain)} AS CHAR {clause})")
     return parse_expression(f"CAST({deparse(plain)} AS UNSIGNED)") if sql_type.kind in INTEGERS and sql_type.unsigned else plain
-
-
-def check_zones(before: Iterable[Table], after: Iterable[Table]) -> None:
-    """Refuse a new named time zone in a generated column or CHECK. Without time zone tables, CONVERT_TZ returns NULL."""
-    if _named_zones(_computed(after)) - _named_zones(_computed(before)):
-        raise unsupported("CONVERT_TZ with a named time zone in a generated column or CHECK, on a cluster; use a trigger")
-
-
-def _computed(tables: Iterable[Table]) -> Iterable[str]:
-    for table in tables:
-        yield from [column.generated for column in table.columns]
-        yield from [check.text for check in table.checks]
 
 
 def _reads_session(node: object) -> TypeGuard[ast.Expr]:

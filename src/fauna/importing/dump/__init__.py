@@ -15,7 +15,6 @@ from fauna.importing.definitions import (
     collation_notes,
     hidden_function_notes,
     missing_parent_notes,
-    pass_through_notes,
     scheduler_notes,
     unreadable_column_notes,
 )
@@ -108,7 +107,6 @@ def _closing_notes(run: Script) -> Iterator[str]:
         yield from hidden_function_notes(run.link, {run.database, *run.databases.names})
     yield from stand_ins.provide(run.link, run.definers.values(), run.database)
     yield from run.databases.kept_collations()
-    yield from pass_through_notes(run.link, run.counts.created)
     yield from missing_parent_notes(run.link, run.counts.created)
     yield from unreadable_column_notes(run.link, run.counts.created)
     if run.with_0900:

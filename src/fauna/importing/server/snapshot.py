@@ -36,7 +36,6 @@ from fauna.importing.definitions import (
     make,
     missing_parent_notes,
     nullable_counter,
-    pass_through_notes,
     run_in_dependency_order,
     scheduler_notes,
     shadowed_table_notes,
@@ -192,7 +191,6 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
     if is_faunadb(link):
         [version] = old.strings("SELECT VERSION()")
         report.notes += collation_notes(link, [report.database], version)
-        report.notes += pass_through_notes(link, created)
         report.notes += dialect_notes(version, [*computing, *views])
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import datetime
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -12,7 +13,7 @@ from typing import Final, NamedTuple
 from fauna.catalog import difference
 from fauna.catalog.literals import quote_text
 from fauna.catalog.mariadb import server_zone
-from fauna.catalog.schema import Table, View
+from fauna.catalog.schema import Table
 from fauna.catalog.sqlite import store
 from fauna.ddl.mariadb import server_expressions
 from fauna.ddl.mariadb.alter import converts_timestamps, unsupported_method
@@ -25,21 +26,19 @@ from fauna.ddl.mariadb.system_zone import checked_system_zone, replicated_check
 from fauna.ddl.planned import STRICT_MODES, DdlPlan
 from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
-from fauna.parser.ast.triggers import CreateTrigger
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.metadata import mariadb_only
 from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
 from fauna.router.metadata.catalog_store import Conflict, Reservation
 from fauna.router.metadata.ddl_connection import DdlConnection, Runner, locked_by_client
-from fauna.router.metadata.importing import server_functions
 from fauna.router.metadata.intents import DEFAULTS, TRANSIENT, Applied, Ask, Intent, Intents
 from fauna.router.metadata.mariadb_only import Planner
 from fauna.router.metadata.waiting_statements import evict_waiting
 from fauna.router.shards.intents import closed_tables
 from fauna.session.ddl import cross_shard_keys
 from fauna.session.ddl.cluster_catalog import Claim
+from fauna.session.ddl.table_expressions import unlisted_expressions
 from fauna.session.evaluation import evaluate
-from fauna.session.privileges.definers import definer_of
 from fauna.session.state import State
 from fauna.session.variable_definitions import VARIABLES
 from fauna.sql.convert import timestamp
@@ -50,6 +49,7 @@ _OF_VALUES: Final = STRICT_MODES | {
     "TIME_ROUND_FRACTIONAL", "NO_UNSIGNED_SUBTRACTION",
 }  # fmt: skip
 _AS_IN_SESSION: Final = ("foreign_key_checks", "auto_increment_increment", "auto_increment_offset")
+_SHOWN_CHARACTERS_MAX: Final = 100
 _SYNTAX: Final = 1064
 _METHOD_REFUSED: Final = (1845, 1846)
 
@@ -57,7 +57,7 @@ _METHOD_REFUSED: Final = (1845, 1846)
 class _Work(NamedTuple):
     """A planned statement.
 
-    refusal         the planner's error for a statement that goes to MariaDB regardless
+    refusal         the error if MariaDB does not understand a statement that is sent as written
     method_refusal  the error if MariaDB refuses an ALGORITHM that the client has not written
     locked          the tables that no other session may use while the script runs, with one shard
     """
@@ -82,7 +82,6 @@ class ClusterDdl:
         self._connection = connection
         self._ask = ask
         self._prepare = prepare
-        self._server_functions: frozenset[str] = frozenset()
 
     def define(self, session: State, statement: ast.Statement, plan: Planner, claim: Claim | None) -> DdlPlan:
         """Run a statement, and return its plan with the final row count.  A plan for temporary tables is not run."""
@@ -149,26 +148,14 @@ class ClusterDdl:
         change = Change(
             draft, draft, session.database, session.temporaries.by_name, zone, copies_view and draft.slots.shards == 1
         )
-        is_trusted = session.security.granted_privileges is None and not change.is_sharded  # only then may MariaDB alone decide
-        try:
-            if mariadb_only.alters_mariadb_only_table(statement, change):
-                raise unsupported(
-                    "this ALTER TABLE of a table that only MariaDB understands (it uses a feature that FaunaDB lacks)"
-                )
-            planned = plan(statement, draft)
-            if is_trusted and self._needs_server(statement):
-                raise unsupported("a function or collation that only MariaDB has")
-        except SqlError as problem:
-            if not is_trusted or problem.errno not in mariadb_only.UNSUPPORTED_LOCALLY:
-                raise
-            return self._mariadb_only(session, statement, plan, change, problem)._replace(seen=seen)
+        if mariadb_only.alters_mariadb_only_table(statement, change):
+            return self._as_written(session, statement, change)._replace(seen=seen)
+        planned = plan(statement, draft)
         change.after = planned.catalog
         mariadb_only.must_be_readable(change)
         locked: Sequence[Name] = ()
         if planned.commits:
-            server_expressions.check_zones(
-                difference.lost_tables(draft, change.after), difference.made_tables(draft, change.after)
-            )
+            _must_compute_alike(session, change)
         if planned.commits and isinstance(statement, ast.AlterTable) and (tables := change.altered(statement)) is not None:
             change.fills = server_expressions.session_fills(*tables, _changed_settings(session), partial(evaluate, session))
             if not change.is_sharded:  # with several shards, the fill runs on a copy of the closed table
@@ -197,6 +184,10 @@ class ClusterDdl:
 
     def _must_fill_alike(self, session: State, old: Table, new: Table) -> None:
         """Refuse an added column whose existing rows MariaDB would give other values than new rows get."""
+        if server_expressions.makes_geometries(old, new) and self._intents.has_rows(old.schema, old.name):
+            raise unsupported(
+                "changing a column with rows to a geometry type, on a cluster; add a column and fill it with UPDATE"
+            )
         is_default = session.variables.values["block_encryption_mode"] == VARIABLES["block_encryption_mode"].default
         construct = server_expressions.differing_fill(old, new, has_default_cipher=is_default)
         if construct and self._intents.has_rows(old.schema, old.name):
@@ -205,40 +196,19 @@ class ClusterDdl:
                 "add the column, set its default, then fill it with UPDATE"
             )
 
-    def _needs_server(self, statement: ast.Statement) -> bool:
-        if not isinstance(statement, (ast.CreateProcedure, CreateTrigger)):
-            return False
-        self._server_functions = self._server_functions or server_functions(self._ask)
-        return mariadb_only.needs_server(statement, self._server_functions)
-
-    def _mariadb_only(self, session: State, statement: ast.Statement, plan: Planner, change: Change, refusal: SqlError) -> _Work:
-        """Plan a statement that only MariaDB may understand; raise `refusal` if it cannot go there."""
-        draft = change.before
-        if mariadb_only.needs_client_session(statement) or _has_limited_definer(session, statement):
+    def _as_written(self, session: State, statement: ast.AlterTable, change: Change) -> _Work:
+        """Plan the ALTER TABLE of a table that only MariaDB understands, which an account with all privileges may send."""
+        refusal = unsupported("this ALTER TABLE of a table that only MariaDB understands (it uses a feature that FaunaDB lacks)")
+        found = mariadb_only.as_written(statement, session.statement.text, str(session.variables.values["sql_mode"]), change)
+        if found is None or change.is_sharded or session.security.granted_privileges is not None:
             raise refusal
-        if isinstance(statement, (ast.CreateTable, ast.AlterTable)):
-            found = mariadb_only.as_written(statement, session.statement.text, str(session.variables.values["sql_mode"]), change)
-            if found is None:
-                raise refusal
-            if isinstance(statement, ast.AlterTable) and adds_varying_default(statement) and self._intents.has_rows(*found.name):
-                raise unsupported(
-                    "adding a column with a nondeterministic default in an ALTER TABLE that only MariaDB understands, on a "
-                    "cluster; add the column, set its default, then fill it with UPDATE"
-                )
-            planned = DdlPlan(draft, temporaries=change.temporaries, database=change.database)
-            return _Work(Loaded(), planned, Intent(found.script, (), draft.next_id, (found.name,)), refusal)
-        if mariadb_only.would_see_secrets(statement, change):
-            raise refusal
-        if isinstance(statement, ast.CreateView):
-            planned = mariadb_only.plan_view(statement, change, plan)
-        elif isinstance(statement, (ast.CreateProcedure, CreateTrigger)):
-            planned = mariadb_only.plan_program(statement, draft, plan)
-        else:
-            raise refusal
-        change.after = planned.catalog
-        script = server_plan(statement, change)
-        views = [(each.schema, each.name) for each in difference.made(draft, change.after) if isinstance(each, View)]
-        return _Work(Loaded(), planned, Intent(script, store.changed_entries(draft, change.after), draft.next_id, views), refusal)
+        if adds_varying_default(statement) and self._intents.has_rows(*found.name):
+            raise unsupported(
+                "adding a column with a nondeterministic default in an ALTER TABLE that only MariaDB understands, on a "
+                "cluster; add the column, set its default, then fill it with UPDATE"
+            )
+        planned = DdlPlan(change.before, temporaries=change.temporaries, database=change.database)
+        return _Work(Loaded(), planned, Intent(found.script, (), change.before.next_id, (found.name,)), refusal)
 
     # ── running ──
 
@@ -318,14 +288,20 @@ def _table_to_fill(plan: DdlPlan) -> int:
     return table.id
 
 
-def _has_limited_definer(session: State, statement: ast.Statement) -> bool:
-    """Tell whether a view, routine or trigger would run as an account without all privileges, which MariaDB cannot enforce."""
-    if not isinstance(statement, (ast.CreateView, ast.CreateProcedure, CreateTrigger)) or statement.definer is None:
-        return False
-    clauses = statement.characteristics if isinstance(statement, ast.CreateProcedure) else statement
-    if not isinstance(clauses, CreateTrigger) and clauses.security == "INVOKER":
-        return False
-    return session.instance.accounts.acl.definer_privileges("@".join(definer_of(session, statement.definer))) is not None
+def _must_compute_alike(session: State, change: Change) -> None:
+    """Refuse a new generated column or CHECK that is not on the allow-list.  Those that a table already has may stay."""
+    lost = difference.lost_tables(change.before, change.after)
+    known = Counter([part for table in lost for _, part in unlisted_expressions(session, table)])
+    found = [
+        each for table in difference.made_tables(change.before, change.after) for each in unlisted_expressions(session, table)
+    ]
+    added = Counter([part for _, part in found]) - known
+    for text, part in reversed(found):
+        if part in added:
+            raise unsupported(
+                f"{part} in a generated column or CHECK on a cluster, whose data nodes may compute another value for "
+                f"{text[:_SHOWN_CHARACTERS_MAX]}; use a trigger"
+            )
 
 
 def _changed_settings(session: State) -> dict[str, str]:

@@ -1,18 +1,17 @@
-"""DDL that only MariaDB understands, which an account with all privileges may send.
+"""Objects that only MariaDB understands, which earlier releases could create.  No new ones are made.
 
-The object is created on MariaDB and recorded with `mariadb_only` set, so that listings and dumps have it.  Tables and views
-are read back from MariaDB (`importing`); a routine or trigger is planned with an empty body in place of its own.
+They are recorded with `mariadb_only` set, so that listings and dumps have them.  Tables and views are read back from MariaDB
+(`importing`); an upgrade plans a routine or trigger with an empty body in place of its own.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
 from dataclasses import replace
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeGuard
 
 from fauna.catalog import difference
-from fauna.catalog.schema import Catalog, Table, View
-from fauna.catalog.view_names import with_databases
+from fauna.catalog.schema import Catalog, Table
 from fauna.ddl.mariadb.collations import unsupported_collations
 from fauna.ddl.mariadb.plan import Change
 from fauna.ddl.mariadb.script import Name, Script, Step
@@ -21,7 +20,7 @@ from fauna.errors import SqlError, unsupported
 from fauna.parser import ast, parse, parse_body, parse_flags_of
 from fauna.parser.ast.partitions import ExchangePartition, PartitionToTable, TableToPartition
 from fauna.parser.ast.triggers import CreateTrigger
-from fauna.parser.deparse import deparse_query, quote_string
+from fauna.parser.deparse import quote_string
 from fauna.parser.trees import walk
 from fauna.router.backend.settings import SHARED
 from fauna.session.variable_definitions import VARIABLES, must_variable
@@ -111,18 +110,6 @@ def _sets_system_variable(item: object) -> bool:
     return isinstance(item, ast.SetSystemVariable) and item.name.lower() in SHARED - {"sql_mode"}
 
 
-def would_see_secrets(statement: ast.Statement, change: Change) -> bool:
-    """Tell whether a view, routine or trigger names a HASHED column, or a table with ENCRYPTED columns.
-
-    MariaDB would take the hash or the ciphertext for the value."""
-    nodes = list(walk(statement))
-    tables = [change.before.relation(*change.resolve(node)) for node in nodes if isinstance(node, ast.TableName)]
-    names = {node.parts[-1].lower() for node in nodes if isinstance(node, ast.Name)}
-    names |= {node.name.lower().removeprefix("new.") for node in nodes if isinstance(node, ast.SetSystemVariable)}
-    columns = [column for table in tables if isinstance(table, Table) for column in table.columns]
-    return any(column.is_encrypted or column.is_hashed and column.name.lower() in names for column in columns)
-
-
 def plan_program(statement: ast.CreateProcedure | CreateTrigger, catalog: Catalog, plan: Planner) -> DdlPlan:
     """Plan a MariaDB-only routine or trigger."""
     if isinstance(statement, CreateTrigger):
@@ -149,32 +136,14 @@ def plan_program(statement: ast.CreateProcedure | CreateTrigger, catalog: Catalo
     return planned
 
 
-def plan_view(statement: ast.CreateView, change: Change, plan: Planner) -> DdlPlan:
-    """Plan a MariaDB-only view.  Its text stays the client's, so that the binder refuses it instead of answering wrongly."""
-    nothing = parse(f"SELECT {', '.join([f'{at} AS c{at}' for at in range(max(len(statement.columns), 1))])}")
-    assert isinstance(nothing, ast.QueryStatement)
-    planned = plan(replace(statement, query=nothing.query, check_option=""), change.before)
-    view = planned.catalog.relation(*change.resolve(statement.view))
-    if not isinstance(view, View) or view is change.before.relation(view.schema, view.name):
-        return planned
-    text = deparse_query(with_databases(statement.query, change.database or view.schema, change.before))
-    columns = view.result_columns if statement.columns else ()
-    view = replace(
-        view, text=text, mariadb_only=text, columns=statement.columns, result_columns=columns, check_option=statement.check_option
-    )
-    return replace(planned, catalog=planned.catalog.with_relation(view))
-
-
-def as_written(statement: ast.CreateTable | ast.AlterTable, text: str, sql_mode: str, change: Change) -> MariadbOnlyTable | None:
+def as_written(statement: ast.AlterTable, text: str, sql_mode: str, change: Change) -> MariadbOnlyTable | None:
     """Return the script that sends the client's own text; None if that could lose something that MariaDB does not know."""
     name = change.resolve(statement.table)
-    if name in change.temporaries or change.before.database(name[0]) is None or not _is_text_of(statement, text, sql_mode):
+    if not _is_text_of(statement, text, sql_mode) or needs_client_session(statement):
         return None
     nodes = list(walk(statement))
     named = [change.before.relation(*change.resolve(node)) for node in nodes if isinstance(node, ast.TableName)]
     if any(isinstance(each, Table) and _is_protected(each) for each in named) or any(map(_is_own_syntax, nodes)):
-        return None
-    if isinstance(statement, ast.CreateTable) and (statement.temporary or statement.query is not None and _has_secrets(change)):
         return None
     step = Step(text, settings=f"sql_mode = {quote_string(sql_mode)}", database=change.database or "")
     return MariadbOnlyTable(Script(step, watched=(name,), time_zone=change.time_zone), name)
@@ -188,20 +157,15 @@ def _is_text_of(statement: ast.Statement, text: str, sql_mode: str) -> bool:
 
 
 def must_be_readable(change: Change) -> None:
-    """Refuse a new collation that only MariaDB has in a table whose statements cannot pass through."""
+    """Refuse a new collation that only MariaDB has."""
     known = {each for table in difference.lost_tables(change.before, change.after) for each in unsupported_collations(table)}
     for table in difference.made_tables(change.before, change.after):
-        if change.is_sharded or _is_protected(table):
-            for collation in sorted(unsupported_collations(table) - known):
-                raise unsupported(f"COLLATE {collation}")
+        for collation in sorted(unsupported_collations(table) - known):
+            raise unsupported(f"COLLATE {collation}")
 
 
 def _is_protected(table: Table) -> bool:
     return any(column.secret for column in table.columns) or table.row_security.enabled or bool(table.row_security.policies)
-
-
-def _has_secrets(change: Change) -> bool:
-    return any(column.secret for table in change.before.tables() for column in table.columns)
 
 
 def _is_own_syntax(node: object) -> bool:
@@ -211,7 +175,7 @@ def _is_own_syntax(node: object) -> bool:
     return isinstance(node, _OF_OTHER_TABLES) or isinstance(node, ast.ColumnDef) and bool(node.secret)
 
 
-def alters_mariadb_only_table(statement: ast.Statement, change: Change) -> bool:
+def alters_mariadb_only_table(statement: ast.Statement, change: Change) -> TypeGuard[ast.AlterTable]:
     """Tell whether the statement changes what the catalog only approximates."""
     if not isinstance(statement, ast.AlterTable) or change.resolve(statement.table) in change.temporaries:
         return False

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from fauna.catalog.schema import Column, Table
-from fauna.errors import error
+from fauna.catalog.sqlite.encrypted_columns import json_check
+from fauna.errors import SqlError, error
 from fauna.ir.expressions import ColumnRef, Const, Op, SessionValue, Typed
 from fauna.parser import ast, parse
 from fauna.parser.deparse import deparse
@@ -25,9 +26,11 @@ from fauna.sql.bind.queries.functional_indexes import uses_current_date
 from fauna.sql.bind.queries.query import QueryBinder
 from fauna.sql.bind.queries.query_plan import may_overflow
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
+from fauna.sql.bind.trace import Trace
 from fauna.sql.bind.writes.generated_columns import scope_of_table
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import instant_of_shown, lasting_name
+from fauna.sql.pass_through.verdict import unlisted_in_definition
 from fauna.sqltypes import FLOATS, Kind, SqlType, Stored
 
 if TYPE_CHECKING:
@@ -67,12 +70,7 @@ def compile_expression(
     else:
         settings = scope_of_table(context.scope, table, of_index=of_index)
     context = replace(context, scope=settings, packs_lists=False)
-    scope = Scope(clause=STORED_CLAUSE)
-    columns: list[tuple[str, Typed]] = [
-        (c.name, ColumnRef(c.sql_type, c.nullable, "", c.physical, c.name, table.name, table, c, unmasked=True))
-        for c in table.columns
-    ]
-    scope.add(ScopeSource(table.name, table.schema, "", columns))
+    scope = _row_scope(table)
     dates = current().dates if once else DateModes()
     with using(replace(current(), muted=True, dates=dates)):  # no execution could report these warnings
         bound = _bound(context, scope, expr)
@@ -87,6 +85,32 @@ def compile_expression(
     if text is None or of_index and column is None and contains(bound, uses_current_date):
         raise error("GENERATED_FUNCTION_NOT_ALLOWED", deparse(expr), "CHECK or GENERATED ALWAYS AS", table.name)
     return text, bound.type
+
+
+def unlisted_expressions(session: State, table: Table) -> Iterator[tuple[str, str]]:
+    """Yield the generated columns and checks that MariaDB may compute differently, each with the part that is the reason."""
+    checks = [(None, check.text) for check in table.checks if check.enforced and check.text != json_check(check.column)]
+    for column, text in [*[(each, each.generated) for each in table.columns if each.generated], *checks]:
+        context, expr, trace = fresh_context(session), parse_expression(text), Trace()
+        context = replace(context, scope=scope_of_table(context.scope, table), packs_lists=False, trace=trace)
+        try:
+            with using(replace(current(), muted=True, dates=DateModes())):
+                _bound(context, _row_scope(table), expr)
+        except SqlError:
+            yield text, "what only MariaDB understands"
+        else:
+            if part := unlisted_in_definition(expr, trace, table, column):
+                yield text, part
+
+
+def _row_scope(table: Table) -> Scope:
+    scope = Scope(clause=STORED_CLAUSE)
+    columns: list[tuple[str, Typed]] = [
+        (c.name, ColumnRef(c.sql_type, c.nullable, "", c.physical, c.name, table.name, table, c, unmasked=True))
+        for c in table.columns
+    ]
+    scope.add(ScopeSource(table.name, table.schema, "", columns))
+    return scope
 
 
 def _bound(context: BindContext, scope: Scope, expr: ast.Expr) -> Typed:

@@ -30,6 +30,7 @@ OFFLOADED: Final = "Fauna_reader_thread_selects"
 """The counter of SELECTs that worker threads have served.  They are added to the statement counters only for display."""
 RELAYED: Final = "Fauna_relay_thread_statements"
 """The counter of statements that a query node's relay threads have forwarded; it lags by up to a second."""
+PASSED: Final = "Fauna_passed_through_statements"
 DIRECT_WRITES: Final = "Fauna_direct_writes"
 ASKED: Final = "texts that were sent"
 _PREPARED_OFFLOADED: Final = "of these prepared"
@@ -198,7 +199,15 @@ _OF_PLANS: Final = (
     "Com_update_multi", "Com_delete_multi", "Com_stmt_prepare", "Com_stmt_execute", "Com_stmt_close",
 )  # fmt: skip
 _OF_TABLES: Final = ("Com_analyze", "Com_check", "Com_checksum", "Com_optimize", "Com_repair", "Com_rollback_to_savepoint")
-_OF_SERVER: Final = ("Slow_queries", "Innodb_deadlocks", "Innodb_row_lock_time", "Innodb_row_lock_waits", RELAYED, DIRECT_WRITES)
+_OF_SERVER: Final = (
+    "Slow_queries",
+    "Innodb_deadlocks",
+    "Innodb_row_lock_time",
+    "Innodb_row_lock_waits",
+    RELAYED,
+    PASSED,
+    DIRECT_WRITES,
+)
 _OF_STATS: Final = (
     "Handler_read_rnd_next", "Select_scan", "Select_full_join", "Sort_scan", "Sort_range", "Sort_merge_passes",
     "Created_tmp_tables", "Created_tmp_disk_tables",

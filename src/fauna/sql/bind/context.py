@@ -16,6 +16,7 @@ from fauna.sql.bind.queries.locking_parts import LockingParts
 from fauna.sql.bind.queries.searched_columns import SearchedColumns
 from fauna.sql.bind.queries.times import Period, Times
 from fauna.sql.bind.security.required_privileges import PrivilegeCollector
+from fauna.sql.bind.trace import Trace
 from fauna.sql.bind.used_variables import SystemVariables, UserVariables
 from fauna.sql.functions.settings import DEFAULT_SETTINGS, FunctionSettings
 from fauna.sqltypes import DEFAULT_COLLATION, ResultColumn, SqlType, Stored
@@ -149,6 +150,7 @@ class BindContext:
     remote           the tables are virtual tables over MariaDB: they have no indexes, upsert or RETURNING in SQLite
     measured         rows that are read are counted, for ANALYZE
     packs_lists      a long IN list may become one parameter; a table's definition cannot have parameters
+    trace            filled while binding, if the caller gives one
     """
 
     catalog: Catalog
@@ -182,6 +184,7 @@ class BindContext:
     program: Mapping[str, ProgramFunction] = field(default_factory=dict)
     evaluate: Callable[[ast.Expr], Stored] | None = None
     searched: SearchedColumns = field(default_factory=SearchedColumns)
+    trace: Trace | None = None
     row_count: Callable[[Table], int] = lambda table: 0  # an estimate, for max_join_size
 
     def new_alias(self) -> str:

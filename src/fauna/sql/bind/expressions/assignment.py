@@ -56,6 +56,8 @@ from fauna.sqltypes import (
 
 def stored(context: BindContext, node: Typed, table: Table, column: Column, *, insert: bool = False) -> Typed:
     """Convert `node` for assignment to `column`, with that assignment's errors and warnings."""
+    if context.trace is not None:
+        context.trace.stores.append((node, table, column))
     if column.is_hashed:
         return _hashed(context, node, table, column, insert=insert)
     if type(node) is not Slot or not node.literal or node.convert or node.conditional or node.implicit or node.nullable:

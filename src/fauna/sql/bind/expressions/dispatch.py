@@ -72,8 +72,12 @@ class ExpressionBinder:
         bind: Callable[[Any, Any], Typed] | None = SYNTAX.get(type(node))
         if bind is None:
             raise unsupported(type(node).__name__)
-        if isinstance(node, (ast.Name, ast.Literal)):
-            return bind(self, node)
+        bound = bind(self, node) if isinstance(node, (ast.Name, ast.Literal)) else self._computed(bind, node)
+        if self.context.trace is not None:
+            self.context.trace.values[id(node)] = node, bound
+        return bound
+
+    def _computed(self, bind: Callable[[Any, Any], Typed], node: ast.Expr) -> Typed:
         is_argument, self._in_call = self._in_call, isinstance(node, ast.Call)
         try:
             bound = bind(self, node)
@@ -244,6 +248,8 @@ def default_value(context: BindContext, table: Table, column: Column, row: Seque
     if column.default_expr:
         query = context.parse_view(f"SELECT {column.default_expr}")
         assert isinstance(query, ast.Select)
+        if context.trace is not None:
+            context.trace.stored.append(query)
         own = replace(context, slots=type(context.slots)(), scope=context.scope.for_stored_text())
         scope = Scope([ScopeSource(table.name, table.schema, "", list(row))])
         value = ExpressionBinder(own, scope, _no_subquery).scalar(with_sequences_in(query.items[0].expr, table.schema))

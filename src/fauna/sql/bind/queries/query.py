@@ -139,11 +139,15 @@ class QueryBinder:
         """Bind `query`, inside `parent` if it is a subquery."""
         with_: ast.With | None = getattr(query, "with_", None)
         if with_ is not None:
-            return self._bind_with(with_, query, parent)
-        if not isinstance(query, (ast.Select, ast.SetOperation, ast.ValuesQuery)):
+            bound = self._bind_with(with_, query, parent)
+        elif isinstance(query, (ast.Select, ast.SetOperation, ast.ValuesQuery)):
+            bound = ordered_by_instants(self.context, self._bind_body(query, parent))
+            bound = with_ties(self.context, bound) if query.limit is not None and query.limit.ties else bound
+        else:
             raise unsupported(type(query).__name__)
-        bound = ordered_by_instants(self.context, self._bind_body(query, parent))
-        return with_ties(self.context, bound) if query.limit is not None and query.limit.ties else bound
+        if self.context.trace is not None:
+            self.context.trace.queries[id(query)] = query, bound
+        return bound
 
     def _bind_body(self, query: ast.Select | ast.SetOperation | ast.ValuesQuery, parent: Scope | None) -> BoundQuery:
         if isinstance(query, ast.Select):
@@ -694,7 +698,10 @@ class QueryBinder:
         inner = in_view(reader, view, period, locked=scope.commands == LOCKING_READ)
         times = inner.times
         try:
-            query = with_instants(context, kept(QueryBinder(inner).bind(context.parse_view(view.text))))
+            text = context.parse_view(view.text)
+            if context.trace is not None:
+                context.trace.stored.append(text)
+            query = with_instants(context, kept(QueryBinder(inner).bind(text)))
         except SqlError as err:
             if err.errno in (1146, 1054, 1049, 1305, 1356):
                 raise error("VIEW_INVALID", view.schema, view.name) from err

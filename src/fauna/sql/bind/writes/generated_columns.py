@@ -54,7 +54,7 @@ def generated_value(context: BindContext, table: Table, column: Column, scope: S
     query = context.parse_view(f"SELECT {column.generated}")
     assert isinstance(query, ast.Select)
     settings = scope_of_table(context.scope, table, of_index=column.is_functional)
-    own = replace(context, scope=settings, slots=type(context.slots)(), needed=PrivilegeCollector())
+    own = replace(context, scope=settings, slots=type(context.slots)(), needed=PrivilegeCollector(), trace=None)
     with rounding_fractions(False):
         node = unrounded(ExpressionBinder(own, scope, _no_query).scalar(query.items[0].expr))
     is_timestamp = column.sql_type.kind is Kind.TIMESTAMP

@@ -1,0 +1,254 @@
+"""Differential test of the pass-through allow-list: whatever a query node passes through must equal its planned result.
+
+python -m tests.generators.one_answer --seed 1 --statements 200000 --definitions 2000
+
+Each seed takes a collation, a sql_mode and a table, and goes through the list's entries.  Only the statements that have passed
+through are counted.  A generated column is compared with the same column of a temporary table, which the query node computes.
+"""
+
+from __future__ import annotations
+
+import argparse
+import re
+import sys
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from functools import partial
+from random import Random
+
+import mysql.connector
+import pymysql
+from pymysql.constants import FIELD_TYPE
+
+from fauna.sql.pass_through import allow_list
+from fauna.sql.pass_through.operands import CHARSETS
+from tests.generators import one_answer_grammar as grammar
+from tests.generators.one_answer_grammar import Grammar, Statement
+from tests.harness import Server
+from tests.router.cluster import sharded_cluster
+
+DATABASE = "one_answer"
+_MODES = ("DEFAULT", "DEFAULT", "''", "'TRADITIONAL,ONLY_FULL_GROUP_BY'")
+_USUAL_COLLATIONS = ("utf8mb4_general_ci", "utf8mb4_unicode_ci", "utf8mb4_bin", "latin1_swedish_ci", "utf8mb3_general_ci")
+_OF_STATEMENTS = allow_list.EVERYWHERE | allow_list.IN_STATEMENTS | allow_list.IN_QUERIES
+_OF_DEFINITIONS = allow_list.EVERYWHERE | allow_list.IN_DEFINITIONS
+_OUT_OF_RANGE = "error 1690"
+_LETTERS = {
+    FIELD_TYPE.LONG: "i", FIELD_TYPE.LONGLONG: "i", FIELD_TYPE.NEWDECIMAL: "m", FIELD_TYPE.DOUBLE: "f", FIELD_TYPE.DATE: "D",
+    FIELD_TYPE.DATETIME: "T", FIELD_TYPE.VAR_STRING: "s",
+}  # fmt: skip
+_GENERATED_TYPES = ("VARCHAR(200)", "BIGINT", "DECIMAL(40,4)", "DOUBLE", "DATETIME(3)", "JSON", "VARBINARY(200)", "POINT")
+_NAMES = ", ".join(["id", *[each[0] for each in grammar.COLUMNS]])
+
+
+class Session:
+    """A text and a binary connection to a query node, with the same settings."""
+
+    def __init__(self, node: Server, *, is_planned: bool) -> None:
+        address = {"host": node.host, "port": node.port, "user": node.user, "password": node.password}
+        self._text = pymysql.connect(**address, autocommit=True, ssl_disabled=True, conv={}, read_timeout=120)
+        self._binary = mysql.connector.connect(**address, autocommit=True, use_pure=True, collation="utf8mb4_general_ci")
+        self._passed = [0, 0]
+        self.last_type = 0
+        self.set(f"SET plan_all_statements = {is_planned}")
+
+    def close(self) -> None:
+        self._text.close()
+        self._binary.close()
+
+    def set(self, sql: str) -> None:
+        self.rows(sql)
+        self.rows(sql, is_binary=True)
+
+    def rows(self, sql: str, *, is_binary: bool = False) -> list:
+        with (self._binary if is_binary else self._text).cursor() as cursor:
+            cursor.execute(sql)
+            return list(cursor.fetchall()) if cursor.description else []
+
+    def passed(self, *, is_binary: bool) -> int:
+        """Return the number of statements that have passed through since the last call."""
+        [[_, count]] = self.rows("SHOW STATUS LIKE 'Fauna_passed_through_statements'", is_binary=is_binary)
+        before, self._passed[is_binary] = self._passed[is_binary], int(count)
+        return int(count) - before
+
+    def answers(self, statement: Statement, runs: int, *, is_binary: bool) -> list[str]:
+        """Run a statement several times.  A write's answer includes the table's rows, and it is rolled back."""
+        is_write = not statement.template.startswith(("SELECT", "WITH"))
+        arguments = statement.prepared if is_binary else (statement.text,)
+        answers = []
+        with self._binary.cursor(prepared=True) if is_binary else self._text.cursor() as cursor:
+            for _ in range(runs):
+                if is_write:
+                    self.rows("BEGIN", is_binary=is_binary)
+                try:
+                    cursor.execute(*arguments)
+                    answer = f"{cursor.rowcount} affected" if is_write else self._result(cursor)
+                except (pymysql.MySQLError, mysql.connector.Error) as problem:
+                    answer = f"error {problem.args[0]}"
+                except ValueError:  # the driver's conversion of a zero date
+                    answer = "not readable"
+                if is_write:
+                    answer += "".join([f"\n{row}" for row in self._contents(is_binary=is_binary)])
+                    self.rows("ROLLBACK", is_binary=is_binary)
+                answers.append(answer)
+        return answers
+
+    def _contents(self, *, is_binary: bool) -> list:
+        with self._binary.cursor(raw=True) if is_binary else self._text.cursor() as cursor:
+            cursor.execute("SELECT * FROM t ORDER BY id")
+            return list(cursor.fetchall())
+
+    def _result(self, cursor) -> str:
+        rows, self.last_type = [repr(row) for row in cursor.fetchall()], cursor.description[-1][1]
+        return "\n".join(sorted(rows))
+
+
+def _difference(sql: object, passed: str, planned: str) -> str | None:
+    """An overflow on one side is no difference, because SQL leaves open which operands and rows are evaluated."""
+    if passed == planned or passed.startswith(_OUT_OF_RANGE) or planned.startswith(_OUT_OF_RANGE):
+        return None
+    only = [
+        [row for row in one.split("\n") if row not in other.split("\n")][:2]
+        for one, other in ((passed, planned), (planned, passed))
+    ]
+    return f"{sql}\n  MariaDB: {only[0]}\n  planned: {only[1]}"
+
+
+class Comparison:
+    """The comparison of both routes on a query node.  covered: how often each entry has passed through and was equal."""
+
+    def __init__(self, node: Server, shards: int = 1) -> None:
+        self.covered: Counter[str] = Counter()
+        self._shards = shards
+        self._routed, self._planned = Session(node, is_planned=False), Session(node, is_planned=True)
+        self._collations = sorted([row[0] for row in self._planned.rows("SHOW COLLATION") if row[1] in CHARSETS])
+
+    def close(self) -> None:
+        self._planned.rows(f"DROP DATABASE IF EXISTS {DATABASE}")
+        self._routed.close()
+        self._planned.close()
+
+    def _begin(self, dice: Random, modes: tuple[str, ...]) -> tuple[str, str]:
+        collation, mode = dice.choice(dice.choice([_USUAL_COLLATIONS, self._collations])), dice.choice(modes)
+        self._planned.rows(f"CREATE OR REPLACE DATABASE {DATABASE}")
+        for session in (self._routed, self._planned):
+            session.set(f"USE {DATABASE}")
+            session.set("SET sql_mode = DEFAULT")
+        create, insert = grammar.table_script(dice, collation)
+        self._routed.rows(create + " SINGLE" * (self._shards > 1))
+        self._routed.rows(insert)
+        for session in (self._routed, self._planned):
+            session.set(f"SET sql_mode = {mode}")
+        return collation, mode
+
+    def statements(self, seed: int, entries: list[str] | None = None) -> Iterator[str]:
+        """Try each entry once, or only those named, and yield the differences."""
+        dice = Random(seed)
+        setting, made = self._begin(dice, _MODES), Grammar(dice)
+        makers = [(name, make) for name, make in makers_of(made).items() if entries is None or name in entries]
+        dice.shuffle(makers)
+        for is_binary in (False, True):
+            self._routed.passed(is_binary=is_binary)
+        for name, make in makers:
+            statement, is_binary = make(), dice.random() < 0.25
+            runs = 10 if dice.random() < 0.05 else 1 if self._shards == 1 else 3
+            routed = self._routed.answers(statement, runs, is_binary=is_binary)
+            is_write = not statement.template.startswith(("SELECT", "WITH"))
+            if self._routed.passed(is_binary=is_binary) <= 3 * runs * is_write:  # BEGIN, the SELECT and ROLLBACK
+                continue
+            planned = self._planned.answers(statement, runs, is_binary=is_binary)
+            sql = f"seed {seed} {setting}: {statement.prepared if is_binary else statement.text}"
+            if found := next(filter(None, map(partial(_difference, sql), routed, reversed(planned), strict=True)), None):
+                yield found
+                continue
+            self.covered[name] += 1
+            shown = re.fullmatch(r"SELECT id, (.*) FROM t", statement.text)
+            if shown and not is_binary and not routed[0].startswith("error") and self._routed.last_type in _LETTERS:
+                made.learn(_LETTERS[self._routed.last_type], shown[1])
+
+    def definitions(self, seed: int, entries: list[str] | None = None) -> Iterator[str]:
+        """Do the same for generated columns, of each type that the cluster accepts for the expression."""
+        dice = Random(seed)
+        (collation, _), made = self._begin(dice, ("''",)), Grammar(dice)
+        columns = grammar.definition(collation)
+        for name, make in definition_makers_of(made).items():
+            if entries is not None and name not in entries:
+                continue
+            expression = make().text
+            for column in [
+                f", x {kind} AS ({expression}) STORED" for kind in dice.sample(_GENERATED_TYPES, len(_GENERATED_TYPES))
+            ]:
+                on_server = self._generated(f"TABLE g {columns.replace('{}', column)}")
+                if on_server is not None:
+                    on_node = self._generated(f"TEMPORARY TABLE g {columns.replace('{}', column)}") or "refused"
+                    if found := _difference(f"seed {seed} {collation}{column}", on_server, on_node):
+                        yield found
+                    else:
+                        self.covered[name] += 1
+                    break
+
+    def _generated(self, table: str) -> str | None:
+        session = self._routed
+        try:
+            session.rows(f"CREATE {table}")
+        except pymysql.MySQLError:
+            return None
+        try:
+            session.rows(f"INSERT INTO g ({_NAMES}) SELECT * FROM t")
+            return "\n".join(map(repr, session.rows("SELECT id, x FROM g ORDER BY id")))
+        except pymysql.MySQLError as problem:
+            return f"error {problem.args[0]}"
+        finally:
+            session.rows("DROP TABLE g")
+
+
+def makers_of(made: Grammar) -> dict[str, Callable[[], Statement]]:
+    """Return a maker of statements for each entry of the allow-list, by a name for the entry."""
+    makers = {name: partial(made.of_entry, name, entry) for name, entry in _OF_STATEMENTS.items() if name not in grammar.VARYING}
+    makers |= {f"compare {values} {turn}": partial(made.search, values) for values in allow_list.COMPARED for turn in range(4)}
+    makers |= {f"key {letter}": partial(made.shape, letter) for letter in sorted(allow_list.KEYS | {"c"})}
+    for is_constant, stores in ((True, allow_list.CONSTANT_STORES), (False, allow_list.STORES)):
+        for source, targets in stores.items():
+            if not is_constant or source in grammar.CONSTANTS:
+                name = f"store {'constant ' * is_constant}{source} in "
+                makers |= {name + each: partial(made.store, source, each, is_constant=is_constant) for each in targets}
+    return makers
+
+
+def definition_makers_of(made: Grammar) -> dict[str, Callable[[], Statement]]:
+    makers = {f"generated {name}": partial(made.generated, name, entry) for name, entry in _OF_DEFINITIONS.items()}
+    compared = allow_list.COMPARED_IN_DEFINITIONS
+    return makers | {f"generated compare {each}": partial(made.generated, "compare", None, each) for each in compared}
+
+
+def differences(comparison: Comparison, first_seed: int, statements: int, definitions: int) -> Iterator[str]:
+    """Yield the differences among so many statements that pass through, and so many generated columns."""
+    seed = first_seed
+    for run, count in ((comparison.statements, statements), (comparison.definitions, statements + definitions)):
+        while comparison.covered.total() < count:
+            yield from run(seed)
+            seed += 1
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description="Compare statements that pass through with planned ones.")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--statements", type=int, default=5000)
+    parser.add_argument("--definitions", type=int, default=0)
+    parser.add_argument("--shards", type=int, default=1)
+    options, count = parser.parse_args(), 0
+    with sharded_cluster(options.shards) as cluster, closing(Comparison(cluster.node, options.shards)) as comparison:
+        for difference in differences(comparison, options.seed, options.statements, options.definitions):
+            print(difference, flush=True)
+            count += 1
+        made = Grammar(Random())
+        names = [*(makers_of(made) if options.statements else ()), *(definition_makers_of(made) if options.definitions else ())]
+        print(
+            f"{comparison.covered.total()} equal, {count} different; not covered: {sorted(set(names) - set(comparison.covered))}"
+        )
+    return 1 if count else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
