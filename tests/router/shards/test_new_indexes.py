@@ -37,10 +37,13 @@ def test_a_snapshot_from_before_an_index_keeps_its_rows(shards, client, name, ch
 def test_an_index_that_only_some_shards_have_yet(shards, client):
     with ThreadPoolExecutor() as threads, shards.node.connect(database="relay") as reader:
         [[(first,), *_], *_] = on_each(shards, "SELECT id FROM relay.t")
-        with shards.shards[2].server.connect() as blocker:
-            run(blocker, "BEGIN", "SELECT * FROM relay.t")
+        with shards.shards[2].server.connect() as blocker, shards.shards[0].server.connect() as first_blocker:
+            run(first_blocker, "BEGIN", "SELECT * FROM relay.t")
             run(reader, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
             building = threads.submit(run, client, "CREATE INDEX by_n ON t (n, id)")
+            until(lambda: shards.shards[0].server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'ALTER%'"))
+            run(blocker, "BEGIN", "SELECT * FROM relay.t")
+            run(first_blocker, "COMMIT")
             until(lambda: on_each(shards, INDEXED) == [[(1,)], [(1,)], [(0,)]])
             assert run(reader, f"SELECT n FROM t WHERE n = 100 AND id = {first}") == [(100,)]
             reading = threads.submit(run, reader, TOTAL)

@@ -25,6 +25,7 @@ from fauna.router.metadata.column_keys import GroupKeys
 from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.ddl import ClusterDdl
 from fauna.router.metadata.ddl_connection import DdlConnection
+from fauna.router.metadata.ddl_waits import Patience
 from fauna.router.metadata.event_runs import claim_run
 from fauna.router.metadata.importing import importer
 from fauna.router.metadata.mariadb_only import Planner
@@ -42,6 +43,7 @@ from fauna.upgrade.cluster_catalog import migrate
 
 log = logging.getLogger("fauna")
 _IMPORT_WAIT_S: Final = 3600.0  # for another query node's import
+_REBUILD_PATIENCE_S: Final = 5.0  # a rebuild that gives way fails, because it cannot start again
 _AWAIT_S: Final = 0.02
 _MAINTENANCE_S: Final = 0.5
 _MAINTENANCE_RETRY_S: Final = 5.0
@@ -64,7 +66,7 @@ class GroupCatalog:
         self._connection = shards.groups[0].ddl
         self._intents = ShardedIntents(self.stored, self.cache, self._ask, self._adopt, shards)
         self._intents.publisher = self.publisher = Publisher(shards)
-        self._ddl = ClusterDdl(self.cache, self._intents, self._connection, self._ask, self._intents.recover)
+        self._ddl = ClusterDdl(self.cache, self._intents, shards, self._ask, self._intents.recover)
         connect = partial(DdlConnection, pool, self._control)
         self._reservations = Reservations(self.stored, self.cache, self._intents, self._control, connect)
 
@@ -119,7 +121,7 @@ class GroupCatalog:
         try:
             with self._connection.locked(wait_s, stop) as runner:
                 self._intents.recover(runner)
-                seen = self.cache.loaded
+                seen, stop = self.cache.loaded, Patience(self._shards, stop, at_least_s=_REBUILD_PATIENCE_S)
                 try:
                     with self.publisher.defining(session), self._intents.underway(runner, seen, wait_s, stop) as underway:
                         yield (site := ClusterSite(session, self._shards, seen, underway))

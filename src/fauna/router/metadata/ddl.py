@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import datetime
+import math
+import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
@@ -30,11 +32,14 @@ from fauna.router.backend.connection import BackendClosed
 from fauna.router.metadata import mariadb_only
 from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
 from fauna.router.metadata.catalog_store import Conflict, Reservation
-from fauna.router.metadata.ddl_connection import DdlConnection, Runner, locked_by_client
+from fauna.router.metadata.ddl_connection import Runner, locked_by_client
+from fauna.router.metadata.ddl_waits import Patience, Place
 from fauna.router.metadata.intents import DEFAULTS, TRANSIENT, Applied, Ask, Intent, Intents
 from fauna.router.metadata.mariadb_only import Planner
 from fauna.router.metadata.waiting_statements import evict_waiting
+from fauna.router.shards.groups import ShardGroups
 from fauna.router.shards.intents import closed_tables
+from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
 from fauna.session.ddl import cross_shard_keys
 from fauna.session.ddl.cluster_catalog import Claim
 from fauna.session.ddl.table_expressions import unlisted_expressions
@@ -52,6 +57,16 @@ _AS_IN_SESSION: Final = ("foreign_key_checks", "auto_increment_increment", "auto
 _SHOWN_CHARACTERS_MAX: Final = 100
 _SYNTAX: Final = 1064
 _METHOD_REFUSED: Final = (1845, 1846)
+_AGAIN_S: Final = 0.2
+_PAUSE_S_MAX: Final = 4.0
+
+
+class _Turn(NamedTuple):
+    """One hold of the DDL lock.  wait_s: what is left of the statement's lock_wait_timeout."""
+
+    runner: Runner
+    wait_s: int
+    stop: Patience
 
 
 class _Work(NamedTuple):
@@ -75,11 +90,12 @@ class ClusterDdl:
     """The DDL executor of a query node.  `prepare` is called under the DDL lock, and raises an error if DDL is not possible."""
 
     def __init__(
-        self, cache: CatalogCache, intents: Intents, connection: DdlConnection, ask: Ask, prepare: Callable[[Runner], None]
+        self, cache: CatalogCache, intents: Intents, shards: ShardGroups, ask: Ask, prepare: Callable[[Runner], None]
     ) -> None:
         self._cache = cache
         self._intents = intents
-        self._connection = connection
+        self._shards = shards
+        self._connection = shards.groups[0].ddl
         self._ask = ask
         self._prepare = prepare
 
@@ -92,40 +108,62 @@ class ClusterDdl:
 
     def _define(self, session: State, statement: ast.Statement, plan: Planner, claim: Claim | None) -> DdlPlan:
         self._cache.refresh()
-        work, wait_s = None, _lock_wait_s(session)
+        work, place, pause_s = None, Place(self._shards), 0.0
+        deadline_s = time.monotonic() + _lock_wait_s(session)
         try:
-            work = self._planned(session, statement, plan)
-            if not work.plan.commits or work.intent.script.is_empty and not (work.intent.entries or work.plan.count_rows):
-                return work.plan
-            with self._locked(session, wait_s) as runner:
-                self._prepare(runner)
-                if self._cache.loaded.header.changed != work.seen.header.changed:
-                    work = self._planned(session, statement, plan)
-                if claim is not None and (table_id := _table_to_fill(work.plan)):
-                    work = work._replace(intent=replace(work.intent, reservation=Reservation(claim.owner, table_id)))
-                try:
-                    return self._run(session, statement, runner, work)
-                except SqlError as problem:
-                    if not _is_refused_copy(statement, work, problem):
-                        raise
-                work = self._planned(session, statement, plan, copies_view=False)
-                return self._run(session, statement, runner, work)
+            with place.taken(_renamed(session, statement), _lock_wait_s(session), session.watch.stop_reason):
+                if place.is_held:
+                    self._cache.refresh()
+                work = self._planned(session, statement, plan)
+                if not work.plan.commits or work.intent.script.is_empty and not (work.intent.entries or work.plan.count_rows):
+                    return work.plan
+                while True:
+                    with self._locked(session, deadline_s, pause_s) as runner:
+                        self._prepare(runner)
+                        if self._cache.loaded.header.changed != work.seen.header.changed:
+                            work = self._planned(session, statement, plan)
+                        if claim is not None and (table_id := _table_to_fill(work.plan)):
+                            work = work._replace(intent=replace(work.intent, reservation=Reservation(claim.owner, table_id)))
+                        turn = _Turn(runner, _left_s(deadline_s), Patience(self._shards, session.watch.stop_reason, place))
+                        if (done := self._attempt(session, statement, plan, turn, work)) is not None:
+                            return done
+                    if not _left_s(deadline_s):
+                        raise error("LOCK_WAIT_TIMEOUT")
+                    pause_s = min(pause_s + 1, _PAUSE_S_MAX)
         except BackendClosed, Conflict:
             if work is None or not self._has_taken_effect(session, work):
                 raise error("OUTCOME_UNKNOWN") from None
             return work.plan
 
+    def _attempt(self, session: State, statement: ast.Statement, plan: Planner, turn: _Turn, work: _Work) -> DdlPlan | None:
+        """Run a statement; return None if it has given way to other DDL, and is undone."""
+        try:
+            return self._run(session, statement, turn, work)
+        except SqlError as problem:
+            if turn.stop.has_ended and problem.errno == LOCK_WAIT_TIMEOUT:
+                self._prepare(turn.runner)
+                if self._cache.loaded.header.changed != work.seen.header.changed:  # it ended just before the interruption
+                    return work.plan
+                return None
+            if not _is_refused_copy(statement, work, problem):
+                raise
+        return self._run(session, statement, turn, self._planned(session, statement, plan, copies_view=False))
+
     @contextlib.contextmanager
-    def _locked(self, session: State, wait_s: int) -> Iterator[Runner]:
-        remote = session.remote
-        if remote is not None and remote.holds_table_locks:  # another connection would wait for them
-            if session.storage.catalog.slots.shards > 1:
-                raise unsupported("DDL under LOCK TABLES on a cluster with several shards; run UNLOCK TABLES first")
-            with locked_by_client(remote.run, list(DEFAULTS), wait_s, session.watch.stop_reason) as runner:
-                yield runner
-        else:
-            with self._connection.locked(wait_s, session.watch.stop_reason) as runner:
-                yield runner
+    def _locked(self, session: State, deadline_s: float, pause_s: float) -> Iterator[Runner]:
+        """Hold the DDL lock.  For `pause_s`, take it only if it is free, so that waiting statements rarely displace each other."""
+        remote, stop = session.remote, session.watch.stop_reason
+        with contextlib.ExitStack() as held:
+            runner, polite_until_s = None, min(time.monotonic() + pause_s, deadline_s)
+            while runner is None and time.monotonic() < polite_until_s and stop() is None:
+                time.sleep(_AGAIN_S)
+                with contextlib.suppress(SqlError):
+                    runner = held.enter_context(self._connection.locked(0))
+            if remote is not None and remote.holds_table_locks:  # another connection would wait for them
+                if session.storage.catalog.slots.shards > 1:
+                    raise unsupported("DDL under LOCK TABLES on a cluster with several shards; run UNLOCK TABLES first")
+                runner = held.enter_context(locked_by_client(remote.run, list(DEFAULTS), _left_s(deadline_s), stop))
+            yield runner or held.enter_context(self._connection.locked(_left_s(deadline_s), stop))
 
     def _has_taken_effect(self, session: State, work: _Work) -> bool:
         """Settle a statement whose connection was lost, and tell whether the catalog now has its changes."""
@@ -219,11 +257,10 @@ class ClusterDdl:
             self._ask(step.text)
         return replace(script, prepare=tuple([step for step in script.prepare if step not in check]))
 
-    def _run(self, session: State, statement: ast.Statement, runner: Runner, work: _Work) -> DdlPlan:
-        intent = work.intent
+    def _run(self, session: State, statement: ast.Statement, turn: _Turn, work: _Work) -> DdlPlan:
+        (runner, wait_s, stop), intent = turn, work.intent
         if intent.script.is_empty and not intent.entries:
             return replace(work.plan, affected_rows=self._affected(runner, work, Applied()))
-        wait_s = _lock_wait_s(session)
         settings = _settings(session, statement, intent.script.time_zone) | {"lock_wait_timeout": str(wait_s)}
         has_locks = session.remote is not None and session.remote.holds_table_locks
         exclusion: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
@@ -232,10 +269,10 @@ class ClusterDdl:
         if has_locks:
             self._intents.must_hold_tables(runner, work.seen, intent)
         elif work.seen.catalog.slots.shards == 1:  # with several shards, `apply` closes the tables
-            exclusion = self._intents.locking_tables(runner, work.seen, intent, work.locked, wait_s, session.watch.stop_reason)
+            exclusion = self._intents.locking_tables(runner, work.seen, intent, work.locked, wait_s, stop)
         with exclusion, self._intents.publisher.defining(session):
             try:
-                applied = self._intents.apply(runner, work.seen, intent, settings, session.watch.stop_reason, work.alteration)
+                applied = self._intents.apply(runner, work.seen, intent, settings, stop, work.alteration)
             except SqlError as problem:
                 if work.refusal is not None and problem.errno in (_SYNTAX, work.refusal.errno):
                     raise work.refusal from None
@@ -277,6 +314,21 @@ class ClusterDdl:
 
 def _lock_wait_s(session: State) -> int:
     return int(session.variables.values["lock_wait_timeout"])
+
+
+def _left_s(deadline_s: float) -> int:
+    return max(math.ceil(deadline_s - time.monotonic()), 0)
+
+
+def _renamed(session: State, statement: ast.Statement) -> list[Name]:
+    """Return the stored tables that a statement renames and does not otherwise change, unless its own client has table locks."""
+    names = [old for old, _ in statement.renames] if isinstance(statement, ast.RenameTable) else []
+    if isinstance(statement, ast.AlterTable) and [*map(type, statement.actions)] == [ast.RenameTableTo]:
+        names = [statement.table]
+    if session.remote is not None and session.remote.holds_table_locks:
+        return []
+    keys = dict.fromkeys([(name.schema or session.database or "", name.name) for name in names])
+    return [key for key in keys if key not in session.temporaries.by_name and session.storage.catalog.relation(*key) is not None]
 
 
 def _table_to_fill(plan: DdlPlan) -> int:

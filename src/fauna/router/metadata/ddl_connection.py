@@ -61,13 +61,29 @@ class DdlConnection:
         self._loop = control.loop
         self._backend: BackendConnection | None = None
         self._turn = threading.Lock()
+        self._waiting: set[int] = set()  # threads
+
+    @property
+    def is_wanted(self) -> bool:
+        """Tell whether another thread of this node waits for the lock."""
+        return bool(self._waiting)
+
+    @property
+    def thread(self) -> int:
+        """Return MariaDB's id of the connection, or 0 if there is none."""
+        backend = self._backend
+        return backend.connection_id if backend is not None else 0
 
     @contextlib.contextmanager
     def locked(self, wait_s: float, stop: Stop = lambda: None) -> Iterator[Runner]:
         """Hold the DDL lock; raise error 1205 after `wait_s`."""
         deadline = time.monotonic() + wait_s
-        while not self._turn.acquire(timeout=min(_POLL_INTERVAL_S, wait_s)):
-            _check_cancelled(deadline, stop)
+        try:
+            while not self._turn.acquire(timeout=min(_POLL_INTERVAL_S, wait_s)):
+                _check_cancelled(deadline, stop)
+                self._waiting.add(threading.get_ident())
+        finally:
+            self._waiting.discard(threading.get_ident())
         try:
             self._lock(deadline, stop)
             try:

@@ -35,6 +35,7 @@ from fauna.resharding.goal import Goal
 from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
 from fauna.router.metadata.catalog_store import VERSION, CatalogStore
 from fauna.router.metadata.ddl_connection import Runner, Stop
+from fauna.router.metadata.ddl_waits import while_waiting
 from fauna.router.metadata.intents import (
     TRANSIENT,
     Adopt,
@@ -100,6 +101,8 @@ class ShardedIntents(Intents):
             self._stored.begin(seen.header, id_, json.dumps(closed), intent.to_json())
             try:
                 self._close(runners, id_, closed, float(settings["lock_wait_timeout"]), stop)
+                if alteration is not None and not closed:  # once shard 0 has decided, the others' waits cannot give way
+                    _await_users(runners[1:], alteration.old, settings, stop)
                 intent, applied = self._prepare(runners, id_, intent, after, settings, stop, alteration)
                 intent = replace(intent, shown=json.dumps([[_digest(each, intent) for each in runners], settings]))
                 self._stored.amend(id_, intent.to_json())
@@ -152,7 +155,7 @@ class ShardedIntents(Intents):
 
     def _await_xa_on(self, catalog: Catalog, names: Sequence[Name], wait_s: float, stop: Stop) -> None:
         ids = [table.id for name in names if isinstance(table := catalog.relation(*name), Table)]
-        self._shards.coordination.xa.await_tables(ids, wait_s, stop)
+        self._shards.coordination.xa.await_tables(ids, wait_s, while_waiting(stop))
 
     def _drain(self, runners: Sequence[Runner], names: Sequence[Name], deadline_s: float, stop: Stop) -> None:
         """Have all shards demand the current catalog, and wait for the transactions that use the tables."""
@@ -400,6 +403,12 @@ def closed_tables(before: Catalog, after: Catalog, intent: Intent, alteration: A
     names += intent.script.watched
     names += [(key.ref_schema, key.ref_table) for key, _ in alteration.references] if alteration is not None else []
     return [name for name in dict.fromkeys(names) if isinstance(before.relation(*name), Table)]
+
+
+def _await_users(runners: Sequence[Runner], table: Table, settings: dict[str, str], stop: Stop) -> None:
+    for runner in runners:
+        run_step(runner, Step(f"LOCK TABLES {quote_name(table.schema, table.name)} WRITE"), settings, stop)
+        runner.run("UNLOCK TABLES")
 
 
 def _sets_counter(intent: Intent) -> bool:
