@@ -55,6 +55,7 @@ class Reply(NamedTuple):
     error: SqlError | None = None
     info: bytes = b""
     warnings: Sequence[RawRow] = ()
+    insert_id: int = 0
 
 
 Pending = Callable[[], list[Reply]]

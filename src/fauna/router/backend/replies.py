@@ -44,11 +44,11 @@ def replies_of(data: bytes, deprecate_eof: bool) -> list[Reply]:
 
 def _ok(packet: bytes) -> Reply:
     if len(packet) == _SHORTEST_OK_BYTES:
-        return Reply(affected=packet[1])
+        return Reply(affected=packet[1], insert_id=packet[2])
     reader = Reader(packet[1:])
-    affected, _ = reader.lenenc_int(), reader.lenenc_int()
+    affected, insert_id = reader.lenenc_int(), reader.lenenc_int()
     reader.position += 4  # the status and the number of warnings
-    return Reply(affected=affected, info=reader.lenenc() if reader.position < len(reader.data) else b"")
+    return Reply(affected=affected, info=reader.lenenc() if reader.position < len(reader.data) else b"", insert_id=insert_id)
 
 
 def _result(packets: Iterator[bytes], end_bytes: int) -> Reply:

@@ -43,6 +43,8 @@ _IDLE_LINKS_MAX: Final = 16
 _MAINTENANCE_S: Final = 1.0
 _DECISIONS_S: Final = 0.1
 _ANNOUNCE_S: Final = 1.0
+_SWEEPER: Final = f"'{SHARED}.sweeper'"
+_IS_SWEEPER: Final = f"SELECT 1 FROM DUAL WHERE IF(IS_USED_LOCK({_SWEEPER}) <=> CONNECTION_ID(), 1, GET_LOCK({_SWEEPER}, 0))"
 # The idle timeout frees the barrier of a query node that has stalled.
 _SYSTEM_SESSION: Final = {
     NAMES: UTF8MB4, "autocommit": "autocommit=1", "transaction_isolation": "tx_isolation='READ-UNCOMMITTED'",
@@ -154,6 +156,8 @@ class ShardGroups:
             group.is_tended = True
             group.run(self._maintain(group))
             group.run(self._hold_xa(group))
+            if group.shard == 0:
+                group.run(self._sweep(group))
         raising = [group.pool.catalog.raise_to(version) for group in self.groups[1:count]]
         await asyncio.gather(*[asyncio.wait_for(each, _ANNOUNCE_S) for each in raising], return_exceptions=True)
 
@@ -243,7 +247,7 @@ class ShardGroups:
                     await self.in_thread(partial(work, group.shard))
 
     async def _maintain(self, group: ShardGroup) -> None:
-        """Complete the shard's orphans and delete its old decisions, until cancelled.  This also keeps a connection open."""
+        """Complete the shard's orphans, until cancelled.  This also keeps a connection open."""
         failing = False
         while True:
             try:
@@ -258,10 +262,17 @@ class ShardGroups:
                 failing = True
             await group.primary.changed(_MAINTENANCE_S)
 
+    async def _sweep(self, first: ShardGroup) -> None:
+        """Delete old decisions while this node is the cluster's sweeper, until cancelled.  It resigns if it lacks a shard."""
+        while True:
+            await asyncio.sleep(_MAINTENANCE_S)
+            with contextlib.suppress(BackendClosed, FaunaError):  # `_maintain` reports a shard that is down
+                if not (self._needs_maintenance and all(map(self.is_up, range(self.count)))):
+                    await first.control.ask(f"DO RELEASE_LOCK({_SWEEPER})")
+                elif await first.control.ask(_IS_SWEEPER):
+                    await self.in_thread(self.coordination.recovery.sweep)
+
     def _recover(self, shard: int) -> None:
-        recovery = self.coordination.recovery
-        recovery.complete_all(shard)
-        if all(map(self.is_up, range(self.count))):
-            recovery.sweep(shard)
+        self.coordination.recovery.complete_all(shard)
         if shard == 0 and self.coordination.xa.mode.is_on:
             self.coordination.xa.sweep()

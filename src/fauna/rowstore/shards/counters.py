@@ -3,21 +3,26 @@
 A counter changes in a transaction of its own, so values rise across query nodes, and a rollback leaves a gap. A table's row is
 created on first use from the counters that MariaDB keeps on each shard, and DDL on the table deletes it.
 
+The statements of a node that need values at the same time share one change. Each joins before the change is sent, so values still
+follow all that were generated before the statement began.
+
 The row with the negated id of a table is its move counter; see `missed_moves`.
 """
 
 from __future__ import annotations
 
 import threading
+from dataclasses import dataclass
 from typing import Final
 
 from fauna.catalog.literals import quote_text
 from fauna.catalog.schema import Table
 from fauna.execute.auto_increment import limit_of
 from fauna.rowstore.layout import FIRST_ROW_ID
-from fauna.rowstore.server import COMMIT, Effect, ask
+from fauna.rowstore.server import Effect, ask
 from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.schema import COUNTERS
+from fauna.sqltypes import UINT64_MAX
 
 _ROW_IDS: Final = 0  # no table has this id
 _ROW_IDS_AT_ONCE: Final = 65_536
@@ -34,54 +39,78 @@ def counter_on_shards(shards: Shards, table: Table) -> int:
     return max(found)
 
 
+@dataclass(slots=True)
+class _Group:
+    """The reservations that share one change of a counter. `first` stays None if that change fails."""
+
+    count: int = 0
+    first: int | None = None
+
+
 class Counters:
     """A query node's access to the counters. Any thread may use it."""
 
     def __init__(self, shards: Shards) -> None:
         self._shards = shards
         self._seen: dict[int, int] = {}  # by table id, a value that the counter has reached
+        self._open: dict[tuple[int, int, int, int], _Group] = {}  # not yet sent, by table id, lowest value, step and offset
+        self._turns: dict[int, threading.Lock] = {}  # by table id
+        self._groups_lock = threading.Lock()
         self._row_ids = iter(range(0))
         self._row_ids_lock = threading.Lock()
 
     def forget(self) -> None:
         """Forget all values, because DDL may have lowered a counter."""
-        self._seen = {}
+        self._seen, self._turns = {}, {}
 
     def reserve(self, table: Table, count: int, lowest: int, step: int, offset: int) -> int:
         """Reserve `count` values from `lowest` on that are `step` apart, and return the first."""
+        key = table.id, 1 if self.is_past(table, lowest - 1) else lowest, step, offset
+        while True:
+            with self._groups_lock:
+                group, turn = self._open.setdefault(key, _Group()), self._turns.setdefault(table.id, threading.Lock())
+                before, group.count = group.count, group.count + count
+            with turn:
+                with self._groups_lock:
+                    leads = self._open.get(key) is group and self._open.pop(key) is group
+                if leads:
+                    group.first = self._reserve(table, group.count, *key[1:])
+            if group.first is not None:
+                return group.first + before * step
+
+    def _reserve(self, table: Table, count: int, lowest: int, step: int, offset: int) -> int:
         assert table.auto_column is not None
         start = f"GREATEST(next, {lowest})"
         first = f"{start} + MOD(MOD({offset if offset <= step else 1} - {start}, {step}) + {step}, {step})"
-        return self._change(table, first, f"LEAST({first} + {(count - 1) * step}, {limit_of(table.auto_column)}) + 1")
+        limit, span, seen = limit_of(table.auto_column), (count - 1) * step, self._seen
+        found = self._change(table, first, f"LEAST({first} + {span}, {limit}) + 1")
+        seen[table.id] = min(found + span, limit) + 1
+        return found
 
     def raise_past(self, table: Table, value: int) -> None:
         """Make sure that a value which a row has brought is not generated later."""
         if not self.is_past(table, value):
-            self._change(table, str(value), str(value + 1))
+            seen = self._seen
+            seen[table.id] = max(min(self._change(table, "next", str(value + 1)), UINT64_MAX), value + 1)
 
     def is_past(self, table: Table, value: int) -> bool:
         """Tell whether the counter is known to be above a value. This does not block."""
         return value < self._seen.get(table.id, 1)
 
     def _change(self, table: Table, first: str, following: str) -> int:
-        seen = self._seen
-        while (found := self._advance(table.id, first, following)) is None:
+        while not (found := self._advance(table.id, first, following)):
             self._create(table.id, counter_on_shards(self._shards, table))
-        seen[table.id] = found[1]
-        return found[0]
+        return found
 
-    def _advance(self, counter: int, first: str, following: str) -> tuple[int, int] | None:
-        """Return the value of `first` and the new counter, or None if the counter has no row. A repetition leaves a gap."""
-        row = f"FROM {COUNTERS} WHERE id = {counter}"
-        statements = (
-            "START TRANSACTION",
-            f"SELECT {first}, GREATEST(next, {following}) {row} FOR UPDATE",
-            f"UPDATE {COUNTERS} SET next = GREATEST(next, {following}) WHERE id = {counter}",
-            COMMIT,
-        )
+    def _advance(self, counter: int, first: str, following: str) -> int:
+        """Raise a counter in one statement. Return the value of `first` before that, or 0 if the counter has no row.
+
+        A repetition leaves a gap. The reply holds 64 bits, so, as in MariaDB, the highest value counts as exhausted."""
+        reporting = f"0 * LAST_INSERT_ID(CAST(LEAST({first}, {UINT64_MAX}) AS UNSIGNED))"
+        statement = f"UPDATE {COUNTERS} SET next = GREATEST(next, {following}) + {reporting} WHERE id = {counter}"
         with self._shards.admin_connection(0) as server:
-            rows = ask(server, *statements, effect=Effect.WRITES)[1].rows
-        return (int(rows[0][0] or 0), int(rows[0][1] or 0)) if rows else None
+            found = ask(server, statement, effect=Effect.WRITES)[0].insert_id
+        return found + (found == UINT64_MAX)
 
     def _create(self, counter: int, start: int) -> None:
         with self._shards.admin_connection(0) as server:
@@ -103,8 +132,8 @@ class Counters:
         with self._row_ids_lock:
             while (number := next(self._row_ids, None)) is None:
                 found = self._advance(_ROW_IDS, "next", f"next + {_ROW_IDS_AT_ONCE}")
-                if found is None:
+                if not found:
                     self._create(_ROW_IDS, FIRST_ROW_ID)
                 else:
-                    self._row_ids = iter(range(*found))
+                    self._row_ids = iter(range(found, found + _ROW_IDS_AT_ONCE))
             return number

@@ -170,16 +170,15 @@ class Recovery:
             for blocker in {wait.holder for wait in waits_on(server) if wait.waiter == thread}:
                 ask(server, f"KILL CONNECTION {blocker}")
 
-    def sweep(self, shard: int) -> None:
-        """Delete the shard's decisions whose redo rows are gone from all shards."""
-        decided = set(self.committed_gtrids(shard, f"{DECISIONS} LIMIT {_SWEPT_AT_ONCE}"))
-        for other in range(self._shards.count):
-            if decided and other != shard:
-                decided.difference_update(self.committed_gtrids(other, f"{REDO} WHERE part = 0"))
-        if decided:
-            listed = ", ".join([f"'{gtrid}'" for gtrid in sorted(decided)])
-            with self._shards.admin_connection(shard) as server:
-                ask(server, f"DELETE FROM {DECISIONS} WHERE gtrid IN ({listed})", effect=Effect.WRITES)
+    def sweep(self) -> None:
+        """Delete the decisions whose redo rows are gone from all shards. Redo rows precede a decision, so they are read last."""
+        shards = range(self._shards.count)
+        decided = [set(self.committed_gtrids(shard, f"{DECISIONS} LIMIT {_SWEPT_AT_ONCE}")) for shard in shards]
+        needed = {gtrid for shard in shards if any(decided) for gtrid in self.committed_gtrids(shard, f"{REDO} WHERE part = 0")}
+        for shard, gtrids in enumerate(decided):
+            if listed := ", ".join([f"'{gtrid}'" for gtrid in sorted(gtrids - needed)]):
+                with self._shards.admin_connection(shard) as server:
+                    ask(server, f"DELETE FROM {DECISIONS} WHERE gtrid IN ({listed})", effect=Effect.WRITES)
 
     def committed_gtrids(self, shard: int, source: str) -> list[str]:
         with self._shards.admin_connection(shard) as server:
