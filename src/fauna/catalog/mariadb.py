@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import Final
 
-from fauna.catalog.collation_revisions import public_name
+from fauna.catalog.collation_revisions import current_revision, public_name
 from fauna.catalog.placement import Placement, placement_of
 from fauna.catalog.schema import Catalog, Table, View
 from fauna.parser import ast, parse
@@ -98,3 +98,8 @@ def has_zoned_expressions(table: Table) -> bool:
 def has_generated_key(table: Table) -> bool:
     """Tell whether a unique key includes a generated column."""
     return any(table.by_name[part.column.lower()].generated for index in table.indexes if index.unique for part in index.parts)
+
+
+def compared_on_server(collation: str) -> str:
+    """Return the engine's collation that has exactly the weights by which MariaDB compares a column of this collation."""
+    return current_revision(server_collation(collation))

@@ -131,10 +131,11 @@ class ReadTable:
 
 @immutable
 class ReadKey:
-    """A SELECT of the rowids that have the given value in an index."""
+    """A SELECT of the rowids that have the given value in an index.  on_cluster: MariaDB enforces the key, so its collations apply."""
 
     table: Table
     key: Index
+    on_cluster: bool = False
 
 
 @immutable

@@ -8,6 +8,7 @@ from functools import cache, partial
 from itertools import islice
 from typing import Final
 
+from fauna.catalog.mariadb import compared_on_server
 from fauna.rowstore.layout import Layout
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.scans import ROWID, Argument, Scan, condition_text, misordered_probe, page_text
@@ -151,7 +152,7 @@ class _CachedTable:
             return ()
         column = self._layout.codecs[position].column
         is_text = column.sql_type.kind in CHARS and not column.is_encrypted
-        key: Callable[..., object] = casefold_key(column.sql_type.collation) if is_text else _same
+        key: Callable[..., object] = casefold_key(compared_on_server(column.sql_type.collation)) if is_text else _same
         index = self._indexes.get(position)
         if index is None:
             index, place = self._indexes.setdefault(position, {}), self._scan.fetched.index(position)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from fauna.catalog.mariadb import compared_on_server
 from fauna.rowstore.layout import Layout, OrderPart, Path
 from fauna.rowstore.values import Codec, as_utf8_bytes
 from fauna.sqltypes import CHARS, Stored
@@ -63,7 +64,7 @@ def is_usable(codec: Codec, operator: str, collation: str) -> bool:
     if operator in ("IS NULL", "IS NOT NULL"):
         return True
     if column.sql_type.kind in CHARS and not column.is_encrypted and collation != column.sql_type.collation:
-        return collation == "BINARY" and operator in EQUALITIES
+        return collation in ("BINARY", compared_on_server(column.sql_type.collation)) and operator in EQUALITIES
     return operator in EQUALITIES or codec.ordered and not codec.padded
 
 

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests.harness.statements import errno
-from tests.router.shards.support import on_each, run, waits_for_lock
+from tests.router.shards.support import ON, on_each, run, waits_for_lock
 
 
 # A primary key that is used again on another shard than the one where a snapshot has it.
@@ -54,3 +54,17 @@ def test_an_update_follows_the_value(shards, client, passing):
             run(client, "COMMIT")
         updating.result()
     assert run(client, "SELECT id, n FROM t WHERE u = 1") == [(new, 1)]
+
+
+def test_texts_that_mariadb_calls_equal_are_duplicates_on_any_shard(client):
+    composed, decomposed = "\u0439", "\u0438\u0306"
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(9) COLLATE utf8mb4_0900_as_cs UNIQUE, n INT DEFAULT 0)")
+    first = ON[0][0]
+    run(client, f"INSERT INTO t (id, s) VALUES ({first}, '{composed}')")
+    for other in (ON[0][1], ON[1][0], ON[2][0]):
+        row = f"INTO t (id, s) VALUES ({other}, '{decomposed}')"
+        assert errno(client, f"INSERT {row}") == 1062
+        run(client, f"INSERT IGNORE {row}", f"INSERT {row} ON DUPLICATE KEY UPDATE n = n + 1")
+    assert run(client, "SELECT * FROM t") == [(first, composed, 3)]
+    assert run(client, f"REPLACE {row}", "SELECT * FROM t") == [(other, decomposed, 0)]
+    assert errno(client, f"INSERT INTO t (id, s) VALUES ({ON[0][2]}, 'a{composed}'), ({ON[1][2]}, 'a{decomposed}')") == 1062

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from fauna.catalog.schema import Column
+from fauna.catalog.mariadb import compared_on_server
+from fauna.catalog.schema import Column, Table
 from fauna.sqltypes import BYTES, CHARS, FLOATS, Kind, SqlType
 
 ROWID: Final = "_rowid"
@@ -39,6 +40,13 @@ def column_collation(column: Column) -> str:
     if column.is_folded:
         return f" COLLATE {SAME_SECRET}"
     return "" if column.is_encrypted else collate_clause(column.sql_type)
+
+
+def key_collation(table: Table, column: Column, *, on_cluster: bool) -> str:
+    """Return the ` COLLATE x` clause under which a unique key refuses equal values."""
+    clause = column_collation(column)
+    is_on_server = on_cluster and not table.temporary and not column.secret
+    return f" COLLATE {compared_on_server(column.sql_type.collation)}" if clause and is_on_server else clause
 
 
 def key_part_text(column: Column, length: int | None, value: str = "") -> str:

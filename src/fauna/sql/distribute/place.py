@@ -8,7 +8,7 @@ from fauna.catalog.placement import Placement, placement_of, spread_unique_keys
 from fauna.catalog.schema import Catalog, Column, Index, Table
 from fauna.catalog.shard_slots import slot_function
 from fauna.catalog.sqlite.columns import ROWID as HIDDEN_ROWID
-from fauna.catalog.sqlite.columns import column_collation
+from fauna.catalog.sqlite.columns import key_collation
 from fauna.ir.row_statements import AddRow, DeleteRow, DeleteRows, ReadKey, ReadRow, ReadRows, ReadTable
 from fauna.plan.compiler import Compiler
 from fauna.plan.placement import CrossShardKey, RowMove, RowPlace, RowsMove, Spread
@@ -37,7 +37,7 @@ def spread_keys(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[Cro
     """Return the unique keys that no single shard can enforce, because they do not contain the shard key."""
     if spread_of(catalog, table) != "HASH":
         return ()
-    return tuple([_spread_key(compiler, table, index) for index in spread_unique_keys(table)])
+    return tuple([_spread_key(compiler, catalog, table, index) for index in spread_unique_keys(table)])
 
 
 def keys_in_order(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[CrossShardKey, ...]:
@@ -45,16 +45,16 @@ def keys_in_order(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[C
     if not spread_keys(compiler, catalog, table):
         return ()
     unique = sorted([index for index in table.indexes if index.unique], key=lambda index: index.kind != "PRIMARY")
-    return tuple([_spread_key(compiler, table, index) for index in unique])
+    return tuple([_spread_key(compiler, catalog, table, index) for index in unique])
 
 
-def _spread_key(compiler: Compiler, table: Table, index: Index) -> CrossShardKey:
+def _spread_key(compiler: Compiler, catalog: Catalog, table: Table, index: Index) -> CrossShardKey:
     columns = [table.by_name[part.column.lower()] for part in index.parts]
     return CrossShardKey(
         index.physical,
         tuple([column.name.lower() for column in columns]),
-        tuple([column_collation(column).removeprefix(" COLLATE ") for column in columns]),
-        compiler.row_statement(ReadKey(table, index)),
+        tuple([key_collation(table, column, on_cluster=catalog.on_cluster).removeprefix(" COLLATE ") for column in columns]),
+        compiler.row_statement(ReadKey(table, index, catalog.on_cluster)),
         compiler.lookup_searches(ReadKey(table, index))[0],
         tuple([part.length or 0 for part in index.parts]),
         index is table.clustered_key,

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from fauna.catalog.literals import chained
 from fauna.catalog.schema import Column, Table
-from fauna.catalog.sqlite.columns import column_collation, equal_key_part, has_null_prefix
+from fauna.catalog.sqlite.columns import column_collation, equal_key_part, has_null_prefix, key_collation
 from fauna.catalog.sqlite.encrypted_columns import assignments, differs, held, looked_for, referred
 from fauna.ir import row_statements as r
 from fauna.ir.expressions import Typed
@@ -87,7 +87,9 @@ def read_key(statement: r.ReadKey) -> str:
         if has_null_prefix(column, part.length):
             tests.append(equal_key_part(column, part.length, column.physical, f"?{i}"))
         else:
-            tests.append(f"{cut.format(column.physical)} = {value}{column_collation(column)}")
+            tests.append(
+                f"{cut.format(column.physical)} = {value}{key_collation(table, column, on_cluster=statement.on_cluster)}"
+            )
         if part.length is not None and column.sql_type.kind in CHARS:
             inexact.append(f"{column.physical} IS NOT ?{i} COLLATE BINARY")
     order = f" ORDER BY {', '.join(inexact)}" if inexact else ""

@@ -8,6 +8,7 @@ from typing import Any
 
 from fauna.catalog.mariadb import has_generated_key
 from fauna.catalog.schema import Column, Index, Table
+from fauna.catalog.sqlite.columns import column_collation, key_collation
 from fauna.catalog.values import has_implicit_member, implicit_default
 from fauna.errors import SqlError, error, unsupported
 from fauna.ir import statements
@@ -611,7 +612,8 @@ class InsertBinder:
         )
 
     def _finds(self) -> tuple[KeyLookup, ...]:
-        compiler, reads = self.context.compiler, [ReadKey(self.table, index) for index in _unique_keys(self.table)]
+        compiler = self.context.compiler
+        reads = [ReadKey(self.table, index, self.context.remote) for index in _unique_keys(self.table)]
         return tuple([
             KeyLookup(
                 tuple([part.column.lower() for part in read.key.parts]), compiler.row_statement(read),
@@ -671,7 +673,9 @@ class InsertBinder:
             return None
         met = self.context.catalog.children_of(table) or meets_triggers(table, "DELETE")
         # Deleting the row of one key may cascade to that of another, which then does not count.
-        if has_generated_key(table) or met and table.foreign_keys and len(keys) > 1:
+        parts = [table.by_name[part.column.lower()] for key in keys for part in key.parts]
+        differs = any(key_collation(table, each, on_cluster=self.context.remote) != column_collation(each) for each in parts)
+        if differs or has_generated_key(table) or met and table.foreign_keys and len(keys) > 1:
             return Replacement("", (), (), self._finds())
         used = list(dict.fromkeys(positions[part.column.lower()] for key in keys for part in key.parts))
         compares = len(keys) == 1 and not met
