@@ -327,7 +327,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "READ_SEVERAL_COMMITS": (
         1020,
         "HY000",
-        "The query's rows kept changing, so its result may combine several commits; use REPEATABLE READ to read one state",
+        "The query cannot read one committed state, because {}; run it again, or use REPEATABLE READ",
     ),
     "ROWS_HAVE_CHANGED": (1020, "HY000", "Record has changed since transaction '{}': {}"),
     "CANNOT_UNDO": (1235, "42000", "Transaction '{}' cannot be undone: {}"),

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests.router.cluster import sharded_cluster
-from tests.router.shards.support import answer, run
+from tests.router.shards.support import answer, run, until
 
 ACCOUNTS = 40
 TOTALS = [
@@ -78,3 +78,35 @@ def test_a_query_with_an_effect_runs_once(node):
         run(client, "SET tx_isolation = 'READ-COMMITTED', @n = 0", "BEGIN")
         assert len(answer(client, "SELECT @n := @n + 1 FROM debit JOIN credit USING (id)")) == ACCOUNTS
         assert run(client, "SELECT @n") == [(ACCOUNTS,)]
+
+
+@pytest.mark.parametrize(
+    ("query", "expected"),
+    [
+        ("SELECT paused(v) + (SELECT v FROM credit WHERE credit.id = debit.id) FROM debit WHERE id = 1", [(0,)]),
+        ("SELECT total()", [(0,)]),
+        ("SELECT (@v := paused(v)) + (SELECT v FROM credit WHERE credit.id = debit.id) FROM debit WHERE id = 1", 1020),
+    ],
+)
+def test_a_transfer_during_a_stored_function_is_seen_whole_or_refused(node, query, expected):
+    paused = "WHILE NOT IS_FREE_LOCK('pause') DO DO SLEEP(0.01); END WHILE"
+    with node.connect(database="bank") as client, node.connect(database="bank") as other, ThreadPoolExecutor(1) as threads:
+        run(other, f"CREATE OR REPLACE FUNCTION paused(n INT) RETURNS INT BEGIN {paused}; RETURN n; END")
+        total = (
+            "DECLARE n INT; SET n = (SELECT paused(v) FROM debit WHERE id = 1); RETURN n + (SELECT v FROM credit WHERE id = 1)"
+        )
+        run(other, f"CREATE OR REPLACE FUNCTION total() RETURNS INT BEGIN {total}; END", "DO GET_LOCK('pause', 60)")
+        run(client, "SET tx_isolation = 'READ-COMMITTED'", "BEGIN")
+        reading = threads.submit(answer, client, query)
+        until(lambda: any("SLEEP(" in str(row) for row in run(other, "SHOW FULL PROCESSLIST")))
+        run(other, "BEGIN", "UPDATE debit SET v = v - 1 WHERE id = 1", "UPDATE credit SET v = v + 1 WHERE id = 1", "COMMIT")
+        run(other, "DO RELEASE_LOCK('pause')")
+        assert reading.result(60) == expected
+
+
+def test_a_function_reads_its_own_writes(node):
+    body = "DECLARE n INT; SET n = (SELECT v FROM tally); UPDATE tally SET v = v + 1; RETURN n + (SELECT v FROM tally)"
+    with node.connect(database="bank") as client:
+        run(client, "CREATE TABLE tally (id INT PRIMARY KEY, v INT) SELECT 1 AS id, 0 AS v")
+        run(client, f"CREATE FUNCTION bump() RETURNS INT BEGIN {body}; END", "SET tx_isolation = 'READ-COMMITTED'", "BEGIN")
+        assert sorted(run(client, "SELECT bump() FROM debit WHERE id < 3")) == [(1,), (3,), (5,)]

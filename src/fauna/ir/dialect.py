@@ -15,6 +15,7 @@ class Emitted(NamedTuple):
 
     sources     of its parameters
     references  each mention of a table's present rows, apart from the target of an upsert
+    has_own_effects  something other than a stored function makes it impure
     """
 
     sql: str
@@ -24,6 +25,7 @@ class Emitted(NamedTuple):
     is_pure: bool
     calls: bool
     reads_past: bool
+    has_own_effects: bool
 
 
 class Dialect(Protocol):

@@ -24,16 +24,18 @@ class Compiler:
         self.row_statement: Final = dialect.row_statement
         self.expression: Final = dialect.expression
 
-    def statement(self, statement: Statement) -> ShardStatement:
-        """Compile a reusable statement whose parameters come from each run's arguments."""
+    def statement(self, statement: Statement, *, has_pure_calls: bool = False) -> ShardStatement:
+        """Compile a reusable statement whose parameters come from each run's arguments.
+
+        has_pure_calls: its stored functions are known to have no effects."""
         dialect = self._dialect
         emitted = dialect.statement(statement)
-        text, sources, _, tables, is_pure, calls, reads_past = emitted
-        grouping = None
+        text, sources, _, tables, is_pure, calls, reads_past, has_own_effects = emitted
+        is_repeatable, grouping = has_pure_calls and not has_own_effects, None
         if isinstance(statement, BoundSelect) and (statement.aggregate or statement.group_by):
             grouping = Grouping(statement, tuple(sources))
         searches = LazySearches(dialect, statement, emitted) if emitted.references else tuple
-        return ShardStatement(text, parameters(sources), grouping, tables, searches, is_pure, calls, reads_past)
+        return ShardStatement(text, parameters(sources), grouping, tables, searches, is_pure, calls, reads_past, is_repeatable)
 
     def among_rowids(self, update: Update) -> ShardStatement:
         """Compile an UPDATE without its condition, for the rows whose rowids follow its parameters as a JSON list."""
@@ -57,7 +59,7 @@ class RecordingCompiler(Compiler):
         super().__init__(dialect)
         self.written: Final[dict[str, Statement]] = {}
 
-    def statement(self, statement: Statement) -> ShardStatement:
-        made = super().statement(statement)
+    def statement(self, statement: Statement, *, has_pure_calls: bool = False) -> ShardStatement:
+        made = super().statement(statement, has_pure_calls=has_pure_calls)
         self.written[made.sql] = statement
         return made

@@ -176,6 +176,7 @@ class ShardStatement:
     is_pure     running it has no effect, apart from warnings and the rows that it writes
     calls       it calls stored functions, which may use any table
     reads_past  it reads row versions
+    is_repeatable  it would be pure without its stored functions, and these have no effects
     """
 
     sql: str
@@ -186,6 +187,7 @@ class ShardStatement:
     is_pure: bool = True
     calls: bool = False
     reads_past: bool = False
+    is_repeatable: bool = False
 
 
 def gathered(values: Sequence[Any]) -> Any:

@@ -432,6 +432,18 @@ def has_new_rules(planned: Table, latest: Table) -> bool:
     return (planned.triggers, planned.row_security) != (latest.triggers, latest.row_security)
 
 
+def with_descendants(catalog: Catalog, written: Collection[Table]) -> dict[int, Table]:
+    """Return by id the written tables, and those that their foreign key actions may reach."""
+    found: dict[int, Table] = {}
+    waiting = list(written)
+    while waiting:
+        table = waiting.pop()
+        if table.id not in found:
+            found[table.id] = table
+            waiting += [child for child, _ in catalog.children_of(table)]
+    return found
+
+
 def _placeholder(column: Column) -> Stored:
     return "" if column.is_folded else b""
 
@@ -497,6 +509,8 @@ class _Execution:
     def _send(self, layout: Layout, statements: Sequence[str], has_enum_error: bool) -> list[Reply]:
         if any(column.is_encrypted for column in layout.table.columns):
             self._transaction.host.settle_keys()
+        if (snapshot := self._transaction.host.query_snapshot) is not None:
+            snapshot.leave_out(with_descendants(self._transaction.host.catalog, [layout.table]))
         replies = self._transaction.send(layout, statements, strict=current().strict and not has_enum_error)
         self._transaction.changes_count += sum([max(reply.affected, 1) for reply in replies])
         return replies

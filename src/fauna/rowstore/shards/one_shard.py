@@ -12,6 +12,7 @@ from fauna.rowstore.server import Reply
 from fauna.rowstore.shards.connections import ShardConnections
 from fauna.rowstore.shards.logged import LoggedTransaction
 from fauna.rowstore.shards.redo_log import RedoLog
+from fauna.rowstore.statements import with_descendants
 from fauna.shard.shard import Isolation
 from fauna.sqltypes import Stored, Ticket
 
@@ -73,12 +74,6 @@ class OneShardTransaction(LoggedTransaction):
 
 def _with_related(catalog: Catalog, written: Collection[Table]) -> dict[int, Table]:
     """Return by id the written tables, and those that MariaDB may read or write for their foreign keys."""
-    found: dict[int, Table] = {}
-    waiting = list(written)
-    while waiting:
-        table = waiting.pop()
-        if table.id not in found:
-            found[table.id] = table
-            waiting += [child for child, _ in catalog.children_of(table)]
+    found = with_descendants(catalog, written)
     parents = [catalog.referenced_by(key) for table in found.values() for key in table.foreign_keys]
     return found | {parent.id: parent for parent in parents if isinstance(parent, Table)}

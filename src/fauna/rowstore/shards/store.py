@@ -43,7 +43,8 @@ class ShardedStore(ShardConnections):
                 yield own
         elif not current.reads_latest or current.reads_with_locks or shards is not None and len(shards) < 2:
             yield current
-        elif shards is not None and not current.is_large and self.local is None:  # it has no changes that the query must see
+        elif shards is not None and not current.is_large and self.local is None and self.query_snapshot is None:
+            # It has no changes that the query must see, and no calling query whose snapshot applies.
             try:
                 with self._own_transaction(shards, level) as own:
                     yield own

@@ -8,7 +8,7 @@ from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, Final, cast
 
-from fauna.errors import SqlError
+from fauna.errors import SqlError, error
 from fauna.execute import scatter_gather
 from fauna.execute.bulk_insert import BulkRows
 from fauna.execute.executor import FOR_VALUE, Executor, Locking
@@ -127,7 +127,7 @@ class RemoteRows:
 
     def _on_one_snapshot(self, transaction: StoreTransaction, statement: ShardStatement, run: Callable[[], Rows]) -> Rows:
         """Run a query. At READ COMMITTED, repeat it until its pages are of one state; see `rowstore.query_snapshot`."""
-        if transaction.isolation is not READ_COMMITTED or self._store.holds_table_locks or not statement.is_pure:
+        if transaction.isolation is not READ_COMMITTED or self._store.holds_table_locks or self._store.query_snapshot is not None:
             return run()
         from fauna.rowstore.query_snapshot import QuerySnapshot  # a standalone server never needs that module
 
@@ -137,10 +137,11 @@ class RemoteRows:
         try:
             rows, passes = run(), 1
             while not snapshot.confirm(transaction.missing_barrier):
-                if passes == _PASSES_MAX:
-                    context.warn("READ_SEVERAL_COMMITS")
-                    break
                 rows.close()
+                if not (statement.is_pure or statement.is_repeatable):
+                    raise error("READ_SEVERAL_COMMITS", "its rows have changed and it has side effects")
+                if passes == _PASSES_MAX:
+                    raise error("READ_SEVERAL_COMMITS", "its rows keep changing")
                 context.discard_warnings(warnings_count)
                 (self._session.statement.fetch_stats or []).clear()
                 rows, passes = run(), passes + 1

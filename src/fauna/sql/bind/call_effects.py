@@ -18,6 +18,14 @@ def calls_have_effects(context: BindContext) -> bool:
     return any(function is None or has_effects(context.catalog, function) for function in found)
 
 
+def calls_are_repeatable(context: BindContext) -> bool:
+    """Tell whether nobody could notice that the functions bound so far have run twice."""
+    from fauna.sql.routines.stored import is_repeatable
+
+    found = [context.catalog.routine("FUNCTION", schema, name) for schema, name in context.needed.functions]
+    return all(function is not None and is_repeatable(context.catalog, function) for function in found)
+
+
 def calls_read_tables(context: BindContext) -> bool:
     """Tell whether a stored function that is bound so far may see the rows that its statement has written."""
     from fauna.sql.routines.stored import reads_tables

@@ -45,6 +45,11 @@ def has_effects(catalog: Catalog, function: Procedure) -> bool:
     return _has_any(catalog, function, _EFFECTS)
 
 
+def is_repeatable(catalog: Catalog, function: Procedure) -> bool:
+    """Tell whether the function has no side effects, and leaves named locks alone."""
+    return not _has_any(catalog, function, _EFFECTS, {"GET_LOCK", "RELEASE_LOCK", "RELEASE_ALL_LOCKS"})
+
+
 def is_varying(catalog: Catalog, function: Procedure) -> bool:
     """Tell whether two calls with equal arguments may differ within a statement, through side effects or random values."""
     return not function.deterministic and _has_any(catalog, function, _EFFECTS, RANDOM_FUNCTIONS)

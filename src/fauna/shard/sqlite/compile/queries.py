@@ -138,7 +138,7 @@ class Emitter:
     params  the parameters in the order of their numbers
     given   the number of preceding parameters that the caller supplies: the values of a row
     has_barrier  the statement decrypts or has a CASE that is a barrier; its conditions are right only if this was known at first
-    references, tables, is_pure, calls, reads_past  as in `Emitted`
+    references, tables, is_pure, calls, reads_past, has_own_effects  as in `Emitted`
     """
 
     def __init__(self, whole: object = None, *, searches: bool = True, has_barrier: bool = False) -> None:
@@ -152,6 +152,7 @@ class Emitter:
         self.references: list[TableSource] = []
         self.tables: dict[str, None] = {}
         self.is_pure, self.calls, self.reads_past = True, False, False
+        self.has_own_effects = False
         self._numbers: dict[ParamSource, int] = {}
         self._copies = MergedCopies()
         self._unindexed_ctes: set[str] = set()
@@ -281,6 +282,7 @@ class Emitter:
 
                 self.is_pure = self.is_pure and has_no_effect(node)
                 self.calls = self.calls or is_stored_call(node)
+                self.has_own_effects = self.has_own_effects or not (has_no_effect(node) or is_stored_call(node))
             return text
         if isinstance(node, Const):
             literal = sql_literal(node.value) if self._searches else definition_literal(node.value)

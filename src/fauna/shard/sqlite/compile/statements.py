@@ -59,7 +59,16 @@ class SqliteDialect:
             emitter = Emitter(statement, has_barrier=True)
             text = STATEMENTS[type(statement)](emitter, statement)
         tables = tuple(emitter.tables)
-        return Emitted(text, emitter.params, emitter.references, tables, emitter.is_pure, emitter.calls, emitter.reads_past)
+        return Emitted(
+            text,
+            emitter.params,
+            emitter.references,
+            tables,
+            emitter.is_pure,
+            emitter.calls,
+            emitter.reads_past,
+            emitter.has_own_effects,
+        )
 
     def row_statement(self, statement: r.RowStatement) -> str:
         return ROW_STATEMENTS[type(statement)](statement)

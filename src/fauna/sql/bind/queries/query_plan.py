@@ -29,7 +29,7 @@ from fauna.parser.query import counts_found_rows
 from fauna.plan.parameters import value_of
 from fauna.plan.query import INSIDE, SKIP_LOCKED, LockedRows, QueryPlan
 from fauna.sql.bind.bound_trees import computed_outputs, everything
-from fauna.sql.bind.call_effects import has_call_with_effects
+from fauna.sql.bind.call_effects import calls_are_repeatable, has_call_with_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.instants import INSTANT, with_instants
 from fauna.sql.bind.expressions.merge import precision_of
@@ -101,7 +101,8 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
             match, match_distribution = locked_rows(context, search, locking.of)
     # A cluster's shards scan in key order.  With LIMIT, a locking read must return the rows that its search has locked.
     keeps_order = context.remote or bound.limit is not None and (locking is not None or locks)
-    statement = context.compiler.statement(bound if keeps_order else with_ordered_rows(bound))
+    has_pure_calls = bool(context.remote and context.needed.functions) and calls_are_repeatable(context)
+    statement = context.compiler.statement(bound if keeps_order else with_ordered_rows(bound), has_pure_calls=has_pure_calls)
     tables = statement.tables
     count = count_distribution = None
     limited = _limited_part(context, bound)
