@@ -53,7 +53,7 @@ def test_a_cluster_grows_and_shrinks_with_its_rows(cluster: LocalCluster) -> Non
     assert reshard("add-shard") == 3 and shards_of_nodes(cluster) == [0, 0, 1, 1, 2, 2]
     assert reshard("move", "0-999", "--to", "2") == 3
     assert "only the last shard" in cluster.run("remove-shard", "1", succeeds=False)
-    assert reshard("remove-shard") == 2 and shards_of_nodes(cluster) == [0, 0, 1, 1]
+    assert reshard("remove-shard", "--discard-history") == 2 and shards_of_nodes(cluster) == [0, 0, 1, 1]
 
     assert cluster.add_group() == 2  # as after an interrupted command: the group exists, and has no rows yet
     assert reshard("split", "0") == 3 and shards_of_nodes(cluster) == [0, 0, 1, 1, 2, 2]

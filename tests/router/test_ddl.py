@@ -11,7 +11,7 @@ import pytest
 
 from tests.harness.statements import errno
 from tests.router.cluster import sharded_cluster
-from tests.router.shards.support import answer, on_each, run, until
+from tests.router.shards.support import answer, on_each, run, until, waits_for_lock
 
 # DDL does not change the triggers, routines and views under a session that is using them.
 WAITING = "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for table metadata lock'"
@@ -381,3 +381,64 @@ def test_a_time_limit_ends_a_waiting_lock_tables(group, client):
         finally:
             run(client, "UNLOCK TABLES")
         assert run(other, "SET max_statement_time = 0", "INSERT INTO t VALUES (1)", "SELECT * FROM t") == [(1,)]
+
+
+def waiting_count(cluster):
+    return sum(map(len, on_each(cluster, WAITING)))
+
+
+@pytest.mark.parametrize("change", ["ADD n INT", "ADD INDEX (v)"])
+def test_a_waiting_statement_lets_other_ddl_run(cluster, change):
+    holder, altering = [cluster.node.connect(database="d") for _ in range(2)]
+    with ThreadPoolExecutor(1) as threads, altering, holder:
+        run(holder, "CREATE OR REPLACE TABLE busy (id INT PRIMARY KEY, v INT)", "INSERT INTO busy SELECT seq, 0 FROM seq_1_to_9")
+        before = run(holder, "SHOW CREATE TABLE busy")
+        run(holder, "BEGIN", "UPDATE busy SET v = 1")
+        altered = threads.submit(run, altering, f"ALTER TABLE busy {change}", "SHOW CREATE TABLE busy")
+        until(lambda: waiting_count(cluster))
+        cluster.node.query("CREATE OR REPLACE TABLE d.fresh (id INT PRIMARY KEY)")
+        run(holder, "COMMIT")
+        assert altered.result(60) != before
+
+
+def test_a_table_swap_under_lock_tables_precedes_the_waiting_writes(cluster):
+    """The steps of gh-ost's cut-over, in which the RENAME's target exists until just before UNLOCK TABLES."""
+    holder, renaming, writer = [cluster.node.connect(database="d") for _ in range(3)]
+    is_single = len(cluster.shards) == 1  # several shards refuse DDL under LOCK TABLES
+    with ThreadPoolExecutor(2) as threads, renaming, writer, holder:
+        run(holder, "CREATE TABLE live (id INT PRIMARY KEY)", "CREATE TABLE ghost LIKE live")
+        run(holder, *["CREATE TABLE old LIKE live"] * is_single, "LOCK TABLES live WRITE" + ", old WRITE" * is_single)
+        renamed = threads.submit(run, renaming, "RENAME TABLE live TO old, ghost TO live")
+        until(lambda: waiting_count(cluster) == len(cluster.shards))
+        written = threads.submit(run, writer, "INSERT INTO live VALUES (1)")
+        until(lambda: waiting_count(cluster) > len(cluster.shards))
+        cluster.node.query("CREATE OR REPLACE TABLE d.fresh (id INT PRIMARY KEY)")
+        run(holder, *["DROP TABLE old"] * is_single, "UNLOCK TABLES")
+        renamed.result(60), written.result(60)
+        assert (run(holder, "SELECT * FROM live"), run(holder, "SELECT * FROM old")) == ([(1,)], [])
+
+
+@pytest.mark.parametrize("change", ["FORCE", "ADD INDEX (v)"])
+def test_a_snapshot_from_during_an_alter_table_is_refused_for_that_table(group, client, change):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, v INT)", "CREATE TABLE u LIKE t")
+    with group.node.connect(database="relay") as reader, ThreadPoolExecutor(1) as threads:
+        with group.holding_up(b"FOR ALTER TABLE") as is_held:
+            altering = threads.submit(run, client, f"ALTER TABLE t {change}")
+            assert is_held.wait(30)
+            run(reader, "BEGIN", "SELECT * FROM u")
+        altering.result(60)
+        assert [answer(reader, f"SELECT * FROM {name}") for name in "tu"] == [1412, []]
+        assert run(reader, "BEGIN", "SELECT * FROM t") == []
+
+
+@pytest.mark.parametrize(("checks", "other_parent"), [(0, 2), (1, 1)])
+def test_a_child_waits_for_the_cascade_that_replicas_will_repeat(group, client, checks, other_parent):
+    run(client, "CREATE TABLE p (id INT PRIMARY KEY, k INT, KEY (k))", f"INSERT INTO p VALUES (1, {other_parent}), (2, 1)")
+    run(client, "CREATE TABLE c (id INT PRIMARY KEY, k INT, FOREIGN KEY (k) REFERENCES p (k) ON DELETE CASCADE)")
+    with group.node.connect(database="relay") as writer, ThreadPoolExecutor(1) as threads:
+        run(client, "SET tx_isolation = 'READ-COMMITTED'", "BEGIN", "DELETE FROM p WHERE id = 2")
+        writing = threads.submit(run, writer, f"SET foreign_key_checks = {checks}", "INSERT INTO c VALUES (1, 1)")
+        waits_for_lock(group)
+        run(client, "COMMIT")
+        writing.result(60)
+    assert run(client, "SELECT * FROM c") == [(1, 1)]

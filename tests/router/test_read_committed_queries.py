@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests.router.cluster import sharded_cluster
-from tests.router.shards.support import answer, run, until
+from tests.router.shards.support import answer, run
 
 ACCOUNTS = 40
 TOTALS = [
@@ -23,14 +23,20 @@ TOTALS = [
 
 
 @pytest.fixture(scope="module", params=[1, 2], ids=["one shard", "two shards"])
-def node(request):
+def cluster(request):
     with sharded_cluster(request.param) as cluster, cluster.node.connect() as client:
         run(client, "CREATE DATABASE bank", "USE bank")
         for name in ("debit", "credit"):
             run(client, f"CREATE TABLE {name} (id INT PRIMARY KEY, v INT)")
             run(client, f"INSERT INTO {name} VALUES " + ", ".join(f"({number}, 0)" for number in range(ACCOUNTS)))
         run(client, "CREATE TABLE one (id INT PRIMARY KEY) SELECT 1 AS id")
-        yield cluster.node
+        run(client, "CREATE TABLE factor (id INT PRIMARY KEY) SINGLE", "INSERT INTO factor VALUES (1)")
+        yield cluster
+
+
+@pytest.fixture
+def node(cluster):
+    return cluster.node
 
 
 @pytest.mark.parametrize("query", TOTALS)
@@ -88,19 +94,17 @@ def test_a_query_with_an_effect_runs_once(node):
         ("SELECT (@v := paused(v)) + (SELECT v FROM credit WHERE credit.id = debit.id) FROM debit WHERE id = 1", 1020),
     ],
 )
-def test_a_transfer_during_a_stored_function_is_seen_whole_or_refused(node, query, expected):
-    paused = "WHILE NOT IS_FREE_LOCK('pause') DO DO SLEEP(0.01); END WHILE"
-    with node.connect(database="bank") as client, node.connect(database="bank") as other, ThreadPoolExecutor(1) as threads:
-        run(other, f"CREATE OR REPLACE FUNCTION paused(n INT) RETURNS INT BEGIN {paused}; RETURN n; END")
-        total = (
-            "DECLARE n INT; SET n = (SELECT paused(v) FROM debit WHERE id = 1); RETURN n + (SELECT v FROM credit WHERE id = 1)"
-        )
-        run(other, f"CREATE OR REPLACE FUNCTION total() RETURNS INT BEGIN {total}; END", "DO GET_LOCK('pause', 60)")
+def test_a_transfer_during_a_stored_function_is_seen_whole_or_refused(cluster, query, expected):
+    node = cluster.node
+    with ThreadPoolExecutor(1) as threads, node.connect(database="bank") as client, node.connect(database="bank") as other:
+        run(other, "CREATE OR REPLACE FUNCTION paused(n INT) RETURNS INT RETURN n * (SELECT id FROM factor)")
+        total = "DECLARE n INT; SET n = (SELECT paused(v) FROM debit WHERE id = 1); RETURN n + (SELECT v FROM credit WHERE id = 1)"
+        run(other, f"CREATE OR REPLACE FUNCTION total() RETURNS INT BEGIN {total}; END")
         run(client, "SET tx_isolation = 'READ-COMMITTED'", "BEGIN")
-        reading = threads.submit(answer, client, query)
-        until(lambda: any("SLEEP(" in str(row) for row in run(other, "SHOW FULL PROCESSLIST")))
-        run(other, "BEGIN", "UPDATE debit SET v = v - 1 WHERE id = 1", "UPDATE credit SET v = v + 1 WHERE id = 1", "COMMIT")
-        run(other, "DO RELEASE_LOCK('pause')")
+        with cluster.holding_up(b"`factor`") as is_held:
+            reading = threads.submit(answer, client, query)
+            assert is_held.wait(30)
+            run(other, "BEGIN", "UPDATE debit SET v = v - 1 WHERE id = 1", "UPDATE credit SET v = v + 1 WHERE id = 1", "COMMIT")
         assert reading.result(60) == expected
 
 

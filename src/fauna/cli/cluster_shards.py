@@ -42,6 +42,7 @@ def configure(action: argparse.ArgumentParser, name: str) -> None:
         action.add_argument("number", type=int, metavar="SHARD", help="the shard to split")
     if name == "remove-shard":
         action.add_argument("number", type=int, nargs="?", metavar="SHARD", help="the shard to remove, which must be the last")
+        action.add_argument("--discard-history", action="store_true", help="accept that the cluster's history begins again")
     if name == "move":
         action.add_argument("slots", metavar="SLOTS", help="the hash slots to move, numbered from 0 to 16383, such as 0-99,200")
         action.add_argument("--to", type=int, required=True, metavar="SHARD", help="number of the shard that receives the slots")
@@ -125,7 +126,8 @@ class _Resharding:
             raise StartError(f"only the last shard, {last}, can be removed", "to empty another one, use faunadb cluster move")
         found = self._resumed(f"remove shard {last}")
         if found is None:
-            found = self._complete("shards_remove", last) if last < self._used() else {"state": "none"}
+            consent = ["discard history"] * self._args.discard_history
+            found = self._complete("shards_remove", last, *consent) if last < self._used() else {"state": "none"}
         if found["state"] == "stopped":
             return found
         if last < self._used():

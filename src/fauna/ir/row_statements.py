@@ -131,7 +131,7 @@ class ReadTable:
 
 @immutable
 class ReadKey:
-    """A SELECT of the rowids that have the given value in an index.  on_cluster: MariaDB enforces the key, so its collations apply."""
+    """A SELECT of the rowids that have the given value in an index.  on_cluster: MariaDB's collations apply."""
 
     table: Table
     key: Index

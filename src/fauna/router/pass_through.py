@@ -75,6 +75,7 @@ class PassThrough:
         needs_query_node = (
             relation.secured is not None and is_held(session.security.subject(), relation.secured)
             or cluster is not None and cluster.changing and not cluster.changing.isdisjoint(relation.below)
+            or session.remote is not None and session.remote.must_plan(relation.below, writes=name in route.written)
             or locks.active and not locks.reserved.isdisjoint(relation.below)
         )  # fmt: skip
         return Engines.QUERY_NODE if needs_query_node else relation.writes if name in route.written else relation.reads

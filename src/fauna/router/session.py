@@ -194,6 +194,7 @@ class RouterSession:
     def may_pass(self, route: Route, text: str, arguments: Arguments | None = None) -> bool:
         """Tell whether a statement may pass through now.  arguments: those of a prepared statement.  Raise SlowBinding."""
         session = self.session
+        self._store.note_catalog()
         if not (self._is_transaction_shared(route) and self._are_settings_shared(route)):
             return False
         if route.controls:

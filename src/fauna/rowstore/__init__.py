@@ -14,6 +14,7 @@ Not for  routing, connections or failover (`router`), and DDL.
     transaction.py   transactions and savepoints, on MariaDB and on the temporary tables
     statements.py    the execution of SQLite statements, and the choice of lock modes
     fetching.py      paged scans, and the cache for repeated ones
+    cascades.py        the foreign keys whose parents a write must wait for
     query_snapshot.py  one snapshot for a query inside a READ COMMITTED transaction
     row_writes.py    batched writes, and the reservation of AUTO_INCREMENT values
     row_numbers.py   rowids for tables without an integer key (pure)

@@ -2,7 +2,7 @@
 
 InnoDB takes a new snapshot for each statement there, and a planned query fetches its pages in several. Another connection could
 keep a snapshot, but would not see the transaction's own changes. So the pages are fetched again as one UNION ALL. If any page has
-changed, the query runs again on the new pages, or fails if it has had effects.  The queries of its stored functions are part of it.
+changed, the query runs again on the new pages, or fails if it has had effects. Its functions' queries are part of it.
 """
 
 from __future__ import annotations

@@ -38,6 +38,7 @@ class RowWriter:
 
     deleted  the rows that MariaDB has deleted; a cascade from an earlier row may have removed others
     note_keys   if set, receives the keys of the rows of a sharded table that are new or may have another slot
+    note_values if set, receives the written values of each row, by position
     highest_id  the table, and the highest value that was written to its AUTO_INCREMENT column
     is_from_sjis  the connection's character set is sjis
     locks_duplicate  see `Layout.insert`
@@ -49,6 +50,7 @@ class RowWriter:
         self.inserted: int | None = None  # the rowid of the last row that was inserted by itself
         self.highest_id: tuple[Table, int] | None = None
         self.note_keys: Callable[[Layout, Sequence[Key]], None] | None = None
+        self.note_values: Callable[[Layout, Mapping[int, Stored]], None] | None = None
         self.new_row_key: Callable[[Layout], Stored] = lambda layout: None
         self.is_from_sjis = self.locks_duplicate = False
         self._keys: list[Key] = []
@@ -131,6 +133,8 @@ class RowWriter:
     def _check(self, layout: Layout, values: Mapping[int, Stored]) -> None:
         """Refuse NULL in a NOT NULL column, for which MariaDB might store a default, and text that it would recode."""
         table = layout.table
+        if table.foreign_keys and self.note_values is not None:
+            self.note_values(layout, values)
         for at, value in values.items():
             column = table.columns[at]
             if value is None and not column.nullable:

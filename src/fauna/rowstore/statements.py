@@ -179,6 +179,9 @@ class Transaction(RemoteTransaction):
     def note_keys(self, layout: Layout, keys: Sequence[Key]) -> None:
         """Record the keys of rows that the mover may not know."""
 
+    def note_values(self, layout: Layout, values: Mapping[int, Stored]) -> None:
+        """Note the values that are written to a row of a table with foreign keys."""
+
     def new_row_key(self, layout: Layout) -> Stored:
         """Return the hidden key of a new row on a cluster with one shard, or None to leave it to MariaDB."""
         return None
@@ -464,6 +467,7 @@ class _Execution:
         )
         writer.note_keys = transaction.note_keys if transaction.notes_keys else None
         writer.is_from_sjis = transaction.host.settings["collation_connection"].startswith("sjis")
+        writer.note_values = transaction.note_values
         writer.new_row_key = transaction.new_row_key
         self.insert, self.update, self.delete = writer.insert, writer.update, writer.delete
         self.rowid = transaction.numbers.number

@@ -13,6 +13,7 @@ from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.sqlite.store import SYSTEM_TABLES
 from fauna.errors import SqlError, error
 from fauna.execute.run import UniqueProbes
+from fauna.rowstore.cascades import unlocked_parents
 from fauna.rowstore.named_locks import RemoteLocks
 from fauna.rowstore.sequences import RemoteSequences
 from fauna.rowstore.server import COMMIT, TABLE_LOCKS, Effect, RawRow, Reply, Server, without_new_transaction
@@ -106,6 +107,7 @@ class RowStore:
         self.temporary_writes = 0  # the number of statements that have written a temporary table
         self.running_catalog: Catalog | None = None  # the catalog of the innermost running plan
         self.query_snapshot: QuerySnapshot | None = None  # of the running query, inside a READ COMMITTED transaction
+        self._catalog_before: Catalog | None = None  # loaded before the transaction on MariaDB began
         self._session = session
         self._engines = engines
         self._engine: Engine | None = None
@@ -141,6 +143,32 @@ class RowStore:
 
     def is_changing(self, table: Table) -> bool:
         return (table.schema, table.name) in self._session.ddl.changing
+
+    def note_catalog(self) -> None:
+        """Remember the catalog before a statement that may begin a transaction on MariaDB."""
+        if not self.server.has_transaction:
+            self._catalog_before = self.catalog
+
+    def may_be_newer_than_snapshot(self, table: Table) -> bool:
+        """Tell whether DDL has changed a table since the open transaction began.  An unchanged table keeps its identity."""
+        before, latest = self._catalog_before, self.catalog
+        if before is None or before is latest or self.holds_table_locks:
+            return False
+        return before.table_by_id(table.id) is not latest.table_by_id(table.id)
+
+    def must_plan(self, relations: Iterable[tuple[str, str]], *, writes: bool) -> bool:
+        """Tell whether a statement on one shard needs the checks of `shards.one_shard`, and can be planned."""
+        catalog = self.catalog
+        if not writes and self._catalog_before is catalog or catalog.slots.shards > 1:
+            return False
+        tables = [each for name in relations if isinstance(each := catalog.relation(*name), Table) and not each.mariadb_only]
+        if not writes:
+            return any(map(self.may_be_newer_than_snapshot, tables))
+        checks_keys = self.settings["foreign_key_checks"]
+        return (
+            any(each.foreign_keys and unlocked_parents(catalog, each, checks_keys) for each in tables)
+            and not self.holds_table_locks
+        )
 
     @property
     def is_frozen(self) -> bool:
@@ -202,6 +230,7 @@ class RowStore:
         return Isolation[str(self.settings["transaction_isolation"]).replace("-", "_")]
 
     def starting(self, isolation: Isolation) -> tuple[list[str], list[str]]:
+        self.note_catalog()
         return self.starting_on(isolation, holds_table_locks=self.holds_table_locks)
 
     def starting_on(self, isolation: Isolation, *, holds_table_locks: bool) -> tuple[list[str], list[str]]:

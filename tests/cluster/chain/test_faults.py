@@ -221,7 +221,9 @@ def test_history_and_streams_span_resharding():
         assert rows(client, "SELECT * FROM rates") == [(1, 1), (2, 2)]
         timeline.record("three shards")
         timeline.check()
-        cluster.run("remove-shard", "2")
+        assert "--discard-history" in cluster.run("remove-shard", "2", succeeds=False)
+        timeline.check()
+        cluster.run("remove-shard", "2", "--discard-history")
         for _, at, _ in timeline.states[::-1]:
             assert errno(client, f"SELECT * FROM accounts FOR SYSTEM_TIME AS OF {at}") == 1525
         assert _sum(client, "NOW(6)") == _WHOLE and problems(client) == []

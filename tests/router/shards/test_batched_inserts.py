@@ -11,7 +11,7 @@ import pytest
 
 from tests.extent import extent
 from tests.harness import faunadb
-from tests.router.shards.support import answer, on_each, run
+from tests.router.shards.support import answer, on_each, run, until, waits_for_lock
 
 SCHEMA = (
     "CREATE TABLE parent (id INT PRIMARY KEY)",
@@ -123,3 +123,22 @@ def test_warnings_equal_mariadbs(client, mariadb_server, placement):
         expected = dict(warnings_of(oracle, ""))
     assert all(expected[sql] for sql in WRITES[:-1])
     assert {sql: found for sql, found in warnings_of(client, placement) if found != expected[sql]} == {}
+
+
+def test_inserts_that_wait_for_the_counter_get_distinct_rising_ids(shards, client):
+    run(client, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, n INT)", "INSERT INTO t (n) VALUES (0)")
+
+    def insert(count):
+        with shards.node.connect(database="relay") as own:
+            run(own, "INSERT INTO t (n) VALUES " + ", ".join([f"({count})"] * count))
+
+    with ThreadPoolExecutor(6) as threads, shards.server.connect() as holder:
+        run(holder, "BEGIN", "SELECT * FROM fauna_cluster.counters FOR UPDATE")
+        inserts = [threads.submit(insert, count) for count in range(1, 7)]
+        waits_for_lock(shards)
+        until(lambda: str(run(client, "SHOW FULL PROCESSLIST")).count("INSERT INTO t") == 6)
+        run(holder, "COMMIT")
+        for each in inserts:
+            each.result(60)
+    assert run(client, "SELECT MAX(id) - MIN(id) + 1 FROM t WHERE n > 0 GROUP BY n ORDER BY n") == [(n,) for n in range(1, 7)]
+    assert run(client, "INSERT INTO t (n) VALUES (0)", "SELECT LAST_INSERT_ID()") == [(23,)]

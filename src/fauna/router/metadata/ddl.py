@@ -151,7 +151,7 @@ class ClusterDdl:
 
     @contextlib.contextmanager
     def _locked(self, session: State, deadline_s: float, pause_s: float) -> Iterator[Runner]:
-        """Hold the DDL lock.  For `pause_s`, take it only if it is free, so that waiting statements rarely displace each other."""
+        """Hold the DDL lock.  For `pause_s`, take it only if it is free, so that waiting statements rarely swap places."""
         remote, stop = session.remote, session.watch.stop_reason
         with contextlib.ExitStack() as held:
             runner, polite_until_s = None, min(time.monotonic() + pause_s, deadline_s)

@@ -219,7 +219,8 @@ class Intents:
                 after, refused = after.without_relation(database, name) if name else after.without_database(database), problem
         after = self._adopt(after, intent.adopted) if intent.adopted else after
         self.publisher.publish(after)  # while the tables are still closed
-        self._stored.complete(id_, store.changed_entries(before, after), after.next_id, intent.reservation)
+        entries = store.changed_entries(before, after) or _rebuilt_entries(after, intent.script)
+        self._stored.complete(id_, entries, after.next_id, intent.reservation)
         return refused
 
     def _digest(self, names: Sequence[Name]) -> str:
@@ -230,6 +231,16 @@ def with_changed_triggers(before: Catalog, after: Catalog) -> list[Name]:
     """Return the tables that gain or lose a trigger."""
     pairs = [(table, after.relation(table.schema, table.name)) for table in difference.lost_tables(before, after)]
     return [(old.schema, old.name) for old, new in pairs if isinstance(new, Table) and new.triggers != old.triggers]
+
+
+def _rebuilt_entries(catalog: Catalog, script: Script) -> list[store.Entry]:
+    """Return the unchanged records of altered tables.  Storing them again tells the query nodes to check older snapshots."""
+    if script.main is None or not script.main.text.startswith("ALTER"):
+        return []
+    others = catalog
+    for name in script.watched:
+        others = others.without_relation(*name) if isinstance(catalog.relation(*name), Table) else others
+    return store.changed_entries(others, catalog)
 
 
 def _unlocked_tables(before: Catalog, intent: Intent) -> list[Name]:

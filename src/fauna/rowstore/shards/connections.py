@@ -90,7 +90,7 @@ class ShardConnections(RowStore):
 
         OPTIMIZE locks the table, because a snapshot from during a rebuild beside writers would miss their rows."""
         servers = [self.server_of(shard) for shard in range(self.node.shards.count)]
-        locks = action == "OPTIMIZE" and self.is_sharded and not self.holds_table_locks
+        locks = action == "OPTIMIZE" and not self.holds_table_locks
         if locks:
             self.lock_tables([f"{table} WRITE"], float(self.settings["lock_wait_timeout"]))
         try:

@@ -2,19 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+import json
+from collections.abc import Collection, Mapping, Sequence
+from itertools import batched
+from typing import Final
 
-from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.literals import quote_name
+from fauna.catalog.mariadb import SHARED
+from fauna.catalog.schema import Catalog, ForeignKey, Table
 from fauna.ddl.mariadb.definitions import ROW_KEY_VALUE
 from fauna.errors import SqlError, error
+from fauna.rowstore.cascades import unlocked_parents
 from fauna.rowstore.layout import Layout
-from fauna.rowstore.server import Reply
+from fauna.rowstore.server import Effect, RawRow, Reply
 from fauna.rowstore.shards.connections import ShardConnections
 from fauna.rowstore.shards.logged import LoggedTransaction
 from fauna.rowstore.shards.redo_log import RedoLog
-from fauna.rowstore.statements import with_descendants
+from fauna.rowstore.statements import LOCKING_CLAUSES, SHARED_LOCK, with_descendants
 from fauna.shard.shard import Isolation
 from fauna.sqltypes import Stored, Ticket
+
+_PARENTS_AT_ONCE: Final = 500
+_READ_COMMITTED: Final = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"
+_ALTERED: Final = (
+    f"SELECT JSON_EXTRACT(work, '$.script.watched') FROM {SHARED}.catalog_intent "
+    "WHERE JSON_VALUE(work, '$.script.main[0]') LIKE 'ALTER %TABLE %' LIMIT 1"
+)
 
 
 class OneShardTransaction(LoggedTransaction):
@@ -26,6 +39,8 @@ class OneShardTransaction(LoggedTransaction):
         self._store = store
         self._is_xa = store.is_in_xa
         self._written: dict[int, Table] = {}
+        self._older_tables: set[int] = set()  # changed by DDL, but not while the snapshot was taken
+        self._parents: dict[ForeignKey, dict[str, None]] = {}  # the conditions for the parents of the written rows
         self._generation: int | None = None  # before its first request in XA mode
 
     def _must_be_current(self, table: Table) -> None:
@@ -33,6 +48,48 @@ class OneShardTransaction(LoggedTransaction):
         node = self._store.node
         if self._generation is None and node.xa.mode.is_on:
             self._generation = node.recovery.generations[0]
+
+    def fetch_for_query(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        """Raise error 1412 for a snapshot from during an ALTER TABLE, because what InnoDB builds online lacks old row versions.
+
+        Such a snapshot still shows the statement's intent."""
+        page, table = super().fetch_for_query(layout, query), layout.table
+        if table.id in self._older_tables or self.reads_latest or query.endswith(LOCKING_CLAUSES):
+            return page
+        if self._store.may_be_newer_than_snapshot(table):
+            for (watched,) in self.fetch(layout, _ALTERED):
+                if [table.schema, table.name] in json.loads(watched or b"[]"):
+                    raise error("TABLE_DEF_CHANGED")
+            self._older_tables.add(table.id)
+        return page
+
+    def note_values(self, layout: Layout, values: Mapping[int, Stored]) -> None:
+        store, table = self._store, layout.table
+        for key in (
+            () if store.holds_table_locks else unlocked_parents(store.catalog, table, store.settings["foreign_key_checks"])
+        ):
+            places = [layout.position(table.by_name[name.lower()]) for name in key.columns]
+            given = [(name, at) for name, at in zip(key.ref_columns, places, strict=True) if at in values]
+            if given and all(values[at] is not None for _, at in given):
+                tests = [f"{quote_name(name)} = {layout.codecs[at].literal(values[at])}" for name, at in given]
+                self._parents.setdefault(key, {})[" AND ".join(tests)] = None
+
+    def _await_parents(self, layout: Layout) -> None:
+        """Wait for the transactions that change the written rows' parents; see `rowstore.cascades`.
+
+        Only committed parents are locked, so that a load of parents and children on several connections does not deadlock."""
+        noted, self._parents = self._parents, {}
+        is_isolated = self._store.settings["innodb_snapshot_isolation"]
+        prefix = self.prefix(layout, (), strict=False, **({"innodb_snapshot_isolation": 0} if is_isolated else {}))
+        for key, conditions in noted.items():
+            rows = f"FROM {quote_name(key.ref_schema, key.ref_table)} WHERE"
+            for batch in batched(conditions, _PARENTS_AT_ONCE, strict=False):
+                probes = ", ".join([f"EXISTS (SELECT 1 {rows} {each})" for each in batch])
+                with self._store.node.shards.admin_connection(0) as server:
+                    probe = f"{self.prefix(layout, lock_wait_timeout=0)}SELECT {probes}"
+                    reply = server.run([_READ_COMMITTED, probe], Effect.READS)[-1]
+                if found := [each for at, each in enumerate(batch) if not reply.rows or reply.rows[0][at] == b"1"]:
+                    self.run_on(layout, [f"SELECT COUNT(*) {rows} {' OR '.join(found)}{SHARED_LOCK}"], Effect.READS, prefix)
 
     def new_row_key(self, layout: Layout) -> Stored:
         """Ask MariaDB for a hidden row key, which the column's default would not repeat during recovery."""
@@ -43,6 +100,8 @@ class OneShardTransaction(LoggedTransaction):
         if self._is_xa:
             self.log(layout, statements, sum([reply.affected for reply in replies]), strict=strict)
             self._written[layout.table.id] = layout.table
+        if self._parents:
+            self._await_parents(layout)
         return replies
 
     def commit(self) -> Ticket:

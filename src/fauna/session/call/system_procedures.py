@@ -3,7 +3,7 @@
     fauna.shards_add(n)                   add n shards and spread the slots evenly
     fauna.shards_move('0-99, 200', to)    move these slots to that shard
     fauna.shards_split(shard)             move half of the shard's slots to a new shard
-    fauna.shards_remove(shard)            on a cluster, empty the last shard and remove it
+    fauna.shards_remove(shard, consent)   on a cluster, empty the last shard and remove it; consent: 'discard history'
     fauna.shards_status()                 report the progress of resharding
     fauna.shards_stop()                   stop resharding; moved slots stay where they are
     fauna.verify(['table'])               check all stored data, or one table, against the chain
@@ -212,9 +212,15 @@ def _mover(session: State) -> Resharding:
     return node.mover if node is not None else session.instance.mover
 
 
-def _remove_shard(session: State, shard: int) -> Result:
+def _remove_shard(session: State, shard: int, consent: str | None = None) -> Result:
     if session.instance.node is None:
         raise unsupported("removing a shard of an embedded database")
+    goal.remove(session.storage.catalog.slots, shard)  # its refusals come first
+    if session.instance.chain is not None and session.instance.chain.is_kept and (consent or "").lower() != "discard history":
+        raise unsupported(
+            f"removing shard {shard} while the cluster keeps its history, which would begin again. To empty the shard and keep "
+            "the history, use faunadb cluster move; to remove it anyway, add --discard-history, or 'discard history' in SQL"
+        )
     return _starts(goal.remove)(session, shard)
 
 
@@ -297,7 +303,7 @@ _PROCEDURES: Final = {
     "row_keys": _Procedure("REPLICATION SLAVE", (int, int), secrets.row_keys),
     "shards_add": _Procedure("SUPER", (int,), _starts(goal.add)),
     "shards_move": _Procedure("SUPER", (str, int), _starts(goal.move)),
-    "shards_remove": _Procedure("SUPER", (int,), _remove_shard),
+    "shards_remove": _Procedure("SUPER", (int, str), _remove_shard, optional=1),
     "shards_split": _Procedure("SUPER", (int,), _starts(goal.split)),
     "shards_status": _Procedure("PROCESS", (), lambda session: _status(session, _mover(session).progress())),
     "shards_stop": _Procedure("SUPER", (), _reshards(lambda mover: mover.stop())),
