@@ -169,8 +169,10 @@ class ShardedIntents(Intents):
                     runner.run(lock, stop)
                     break
                 except SqlError as problem:
-                    if problem.errno not in _TRY_AGAIN or stop() is not None:
+                    if problem.errno not in _TRY_AGAIN:
                         raise
+                    if (reason := stop()) is not None:
+                        raise reason from None
                     if monotonic() >= deadline_s:
                         raise error("LOCK_WAIT_TIMEOUT") from None
             runner.run("UNLOCK TABLES")
