@@ -112,7 +112,7 @@ class ClusterDdl:
         deadline_s = time.monotonic() + _lock_wait_s(session)
         try:
             with place.taken(_renamed(session, statement), _lock_wait_s(session), session.watch.stop_reason):
-                if place.is_held:
+                if place.held:
                     self._cache.refresh()
                 work = self._planned(session, statement, plan)
                 if not work.plan.commits or work.intent.script.is_empty and not (work.intent.entries or work.plan.count_rows):

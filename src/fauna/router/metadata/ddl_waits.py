@@ -18,7 +18,6 @@ from fauna.ddl.mariadb.script import Name
 from fauna.errors import FaunaError, SqlError, error
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.metadata.ddl_connection import LOCK, Stop
-from fauna.router.metadata.waiting_statements import evict_waiting
 from fauna.router.row_link import Link
 from fauna.router.shards.groups import ShardGroup, ShardGroups
 from fauna.rowstore.server import TABLE_LOCKS, Effect, Pending, together
@@ -40,19 +39,19 @@ class Place:
         self._names: list[Name] = []
 
     @property
-    def is_held(self) -> bool:
-        return bool(self._links)
+    def held(self) -> Sequence[Name]:
+        return self._names if self._links else ()
 
     @contextlib.contextmanager
     def taken(self, names: Sequence[Name], wait_s: int, stop: Stop) -> Iterator[None]:
-        """Wait for those of the tables that LOCK TABLES holds, and lock them until `hand_over`."""
+        """Wait for those of the tables that LOCK TABLES holds, and lock them until the RENAME itself waits for them."""
         self._names = [name for name in names if wait_s and self._is_locked(name)]
         try:
             if self._names:
                 self._lock(wait_s, stop)
             yield
         finally:
-            self._release()
+            self.release()
 
     def _is_locked(self, name: Name) -> bool:
         if name in self._shards.cache.changing:  # the lock may be that of waiting DDL
@@ -88,19 +87,9 @@ class Place:
         if (reason := stop() or next((each for each in problems if each.errno == LOCK_WAIT_TIMEOUT), None)) is not None:
             raise reason
         if problems:
-            self._release()
+            self.release()
 
-    def hand_over(self) -> None:
-        """Release the tables to the DDL statement that now waits for them.
-
-        With several shards, that statement has closed the tables, and the writes that were already queued start again."""
-        shards = self._shards
-        for group in shards.groups[: shards.count] if shards.count > 1 else ():
-            with contextlib.suppress(BackendClosed, FaunaError):
-                evict_waiting(group.control.ask_from_thread, shards.cache.loaded.catalog, [name for _, name in self._names])
-        self._release()
-
-    def _release(self) -> None:
+    def release(self) -> None:
         while self._links:
             self._links.pop().close()
 
@@ -112,15 +101,15 @@ class Patience:
 
     def __init__(self, shards: ShardGroups, stop: Stop, place: Place | None = None, at_least_s: float = _PATIENCE_S) -> None:
         self.has_ended = False
-        self._shards, self._stop, self._place, self._at_least_s = shards, stop, place, at_least_s
+        self._shards, self._stop, self.place, self._at_least_s = shards, stop, place, at_least_s
         self._began_s = self._looked_s = monotonic()
         self._waited_s = 0.0
 
     def __call__(self, *, is_waiting: bool = False) -> SqlError | None:
-        now_s, place = monotonic(), self._place
-        if place is not None and place.is_held:
+        now_s, place = monotonic(), self.place
+        if place is not None and place.held:
             if is_waiting or self._is_waiting():
-                place.hand_over()
+                place.release()
         elif not self.has_ended and now_s >= self._looked_s + _LOOK_S:
             passed_s, self._looked_s = now_s - self._looked_s, now_s
             if is_waiting or self._is_waiting():
@@ -143,3 +132,8 @@ class Patience:
 def while_waiting(stop: Stop) -> Stop:
     """Return the `Stop` for a wait that MariaDB does not show."""
     return partial(stop, is_waiting=True) if isinstance(stop, Patience) else stop
+
+
+def held_for(stop: Stop) -> Sequence[Name]:
+    """Return the tables that no transaction uses, because the statement's place has locked them."""
+    return stop.place.held if isinstance(stop, Patience) and stop.place is not None else ()

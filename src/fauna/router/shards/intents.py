@@ -35,7 +35,7 @@ from fauna.resharding.goal import Goal
 from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
 from fauna.router.metadata.catalog_store import VERSION, CatalogStore
 from fauna.router.metadata.ddl_connection import Runner, Stop
-from fauna.router.metadata.ddl_waits import while_waiting
+from fauna.router.metadata.ddl_waits import held_for, while_waiting
 from fauna.router.metadata.intents import (
     TRANSIENT,
     Adopt,
@@ -138,7 +138,9 @@ class ShardedIntents(Intents):
             self._publish(runners)  # a reader must know of an index build that precedes its snapshot
             return
         deadline_s = monotonic() + wait_s
-        self._drain(runners, names, deadline_s, stop)
+        # The writes that queue behind a RENAME's place find their tables frozen, and start again.
+        if in_use := [name for name in names if name not in held_for(stop)]:
+            self._drain(runners, in_use, deadline_s, stop)
         self._stored.announce(id_, json.dumps([*names, FROZEN]))
         self._drain(runners, names, deadline_s, stop)
         for shard in range(self._shards.count) if self._shards.count > 1 else ():
