@@ -98,7 +98,9 @@ def test_a_transfer_during_a_stored_function_is_seen_whole_or_refused(cluster, q
     node = cluster.node
     with ThreadPoolExecutor(1) as threads, node.connect(database="bank") as client, node.connect(database="bank") as other:
         run(other, "CREATE OR REPLACE FUNCTION paused(n INT) RETURNS INT RETURN n * (SELECT id FROM factor)")
-        total = "DECLARE n INT; SET n = (SELECT paused(v) FROM debit WHERE id = 1); RETURN n + (SELECT v FROM credit WHERE id = 1)"
+        total = (
+            "DECLARE n INT; SET n = (SELECT paused(v) FROM debit WHERE id = 1); RETURN n + (SELECT v FROM credit WHERE id = 1)"
+        )
         run(other, f"CREATE OR REPLACE FUNCTION total() RETURNS INT BEGIN {total}; END")
         run(client, "SET tx_isolation = 'READ-COMMITTED'", "BEGIN")
         with cluster.holding_up(b"`factor`") as is_held:

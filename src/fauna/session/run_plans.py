@@ -33,7 +33,7 @@ from fauna.session.privileges.check import must_hold_all
 from fauna.session.read_ahead import buffered_rows
 from fauna.session.status.session_counters import change_of, rows_matched
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
-from fauna.shard.shard import LATEST, Rows, Transaction
+from fauna.shard.shard import LATEST, READ_COMMITTED, Rows, Transaction
 from fauna.sql import user_variables
 from fauna.sql.bind.security.row_policies import policies_for, updates_hidden_rows
 from fauna.sql.runtime.narrow import NarrowOverflow
@@ -116,7 +116,8 @@ def _query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | Non
     if not plan.tables and not plan.locking:
         if plan.sequences:
             transactions.count_as_read()
-        transaction = None  # it must not open the snapshot
+        if not (statement.is_repeatable and transactions.level is READ_COMMITTED):
+            transaction = None  # it must not open the snapshot; on a cluster, READ COMMITTED functions need it to share theirs
     if plan.distribution is None:
         step: ReadStep = ON_FIRST
     else:
