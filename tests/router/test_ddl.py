@@ -347,7 +347,7 @@ def test_a_write_that_a_rename_overtakes_fires_the_new_trigger(group, client, pl
             writing = pool.submit(run, other, f"SET plan_all_statements = {planned}", "INSERT INTO t VALUES (4)")
             until(lambda: group.server.query(WAITING))
             renaming = pool.submit(group.node.query, "RENAME TABLE relay.t TO relay.u, relay.next TO relay.t")
-            until(lambda: group.server.query(f"{WAITING} AND INFO LIKE 'RENAME%'"))
+            until(lambda: group.server.query(f"{WAITING} AND INFO LIKE '%RENAME%'"))
         finally:
             run(client, "UNLOCK TABLES")
         assert not (writing.result() or renaming.result())
