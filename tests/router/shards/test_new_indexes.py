@@ -41,7 +41,7 @@ def test_an_index_that_only_some_shards_have_yet(shards, client):
             run(first_blocker, "BEGIN", "SELECT * FROM relay.t")
             run(reader, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
             building = threads.submit(run, client, "CREATE INDEX by_n ON t (n, id)")
-            until(lambda: shards.shards[0].server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'ALTER%'"))
+            until(lambda: shards.shards[0].server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE LIKE '%lock'"))
             run(blocker, "BEGIN", "SELECT * FROM relay.t")
             run(first_blocker, "COMMIT")
             until(lambda: on_each(shards, INDEXED) == [[(1,)], [(1,)], [(0,)]])

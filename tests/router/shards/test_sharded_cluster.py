@@ -308,8 +308,11 @@ def test_alter_waits_for_a_transaction_that_then_uses_another_shard(shards, acco
 
 def test_ddl_that_shard_0_has_run_is_completed_after_its_query_node_has_died(shards, accounts, client, threads):
     with shards.start_node("query2") as node, shards.shards[2].server.connect() as holder:
-        run(holder, "BEGIN", "SELECT * FROM relay.t")
-        altering = threads.submit(errno, node.connect(database="relay"), "ALTER TABLE t ADD KEY k (n)")
+        with shards.server.connect() as first_holder:  # the statement waits for the other shards' users before shard 0 runs it
+            run(first_holder, "BEGIN", "SELECT * FROM relay.t")
+            altering = threads.submit(errno, node.connect(database="relay"), "ALTER TABLE t ADD KEY k (n)")
+            until(lambda: shards.server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE LIKE '%metadata lock'"))
+            run(holder, "BEGIN", "SELECT * FROM relay.t")
         until(lambda: shards.shards[1].server.query("SHOW KEYS IN relay.t WHERE Key_name = 'k'"))
         node.kill()
     assert altering.result() == 2013
