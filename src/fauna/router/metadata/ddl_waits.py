@@ -130,7 +130,7 @@ class Patience:
 
 
 def while_waiting(stop: Stop) -> Stop:
-    """Return the `Stop` for a wait that MariaDB does not show."""
+    """Return the `Stop` for a wait that MariaDB does not show at that moment."""
     return partial(stop, is_waiting=True) if isinstance(stop, Patience) else stop
 
 

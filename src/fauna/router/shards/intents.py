@@ -173,7 +173,7 @@ class ShardedIntents(Intents):
                 except SqlError as problem:
                     if problem.errno not in _TRY_AGAIN:
                         raise
-                    if (reason := stop()) is not None:
+                    if (reason := while_waiting(stop)()) is not None:
                         raise reason from None
                     if monotonic() >= deadline_s:
                         raise error("LOCK_WAIT_TIMEOUT") from None
