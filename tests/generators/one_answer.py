@@ -23,6 +23,7 @@ from pymysql.constants import FIELD_TYPE
 
 from fauna.sql.pass_through import allow_list
 from fauna.sql.pass_through.operands import CHARSETS
+from fauna.sql.runtime.collation import is_supported
 from tests.generators import one_answer_grammar as grammar
 from tests.generators.one_answer_grammar import Grammar, Statement
 from tests.harness import Server
@@ -100,8 +101,13 @@ class Session:
             return list(cursor.fetchall())
 
     def _result(self, cursor) -> str:
-        rows, self.last_type = [repr(row) for row in cursor.fetchall()], cursor.description[-1][1]
+        rows, self.last_type = [repr(tuple(map(_value, row))) for row in cursor.fetchall()], cursor.description[-1][1]
         return "\n".join(sorted(rows))
+
+
+def _value(cell: object) -> object:
+    """Drop the sign of a DOUBLE's zero, which the binary protocol shows and no comparison does."""
+    return cell + 0.0 if isinstance(cell, float) else cell
 
 
 def _difference(sql: object, passed: str, planned: str) -> str | None:
@@ -122,7 +128,8 @@ class Comparison:
         self.covered: Counter[str] = Counter()
         self._shards = shards
         self._routed, self._planned = Session(node, is_planned=False), Session(node, is_planned=True)
-        self._collations = sorted([row[0] for row in self._planned.rows("SHOW COLLATION") if row[1] in CHARSETS])
+        shown = self._planned.rows("SHOW COLLATION")
+        self._collations = sorted([name for name, charset, *_ in shown if charset in CHARSETS and is_supported(name)])
 
     def close(self) -> None:
         self._planned.rows(f"DROP DATABASE IF EXISTS {DATABASE}")
