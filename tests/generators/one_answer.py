@@ -182,9 +182,9 @@ class Comparison:
         for name, make in definition_makers_of(made).items():
             if entries is not None and name not in entries:
                 continue
-            expression = make().text
+            expression, kept = make().text, dice.choice(["STORED", "VIRTUAL"])
             for column in [
-                f", x {kind} AS ({expression}) STORED" for kind in dice.sample(_GENERATED_TYPES, len(_GENERATED_TYPES))
+                f", x {kind} AS ({expression}) {kept}" for kind in dice.sample(_GENERATED_TYPES, len(_GENERATED_TYPES))
             ]:
                 on_server = self._generated(f"TABLE g {columns.replace('{}', column)}")
                 if on_server is not None:

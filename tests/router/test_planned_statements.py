@@ -178,10 +178,10 @@ def test_a_prepared_show_does_not_block_the_event_loop(group: Cluster, client: p
     ("charset", "stored", "twin"),
     [("cp932", "8790", "81E0"), ("ascii", "E9", "3F"), ("sjis", "5C", "815F"), ("cp1251", "98", "3F")],
 )
-def test_a_key_without_an_exact_unicode_form_is_refused(client: pymysql.Connection, charset: str, stored: str, twin: str) -> None:
+def test_a_key_without_an_exact_unicode_form_is_refused(group, client, charset: str, stored: str, twin: str) -> None:
     """Both keys convert to one Unicode text, so a write by that text would change the other row."""
     rows(client, f"CREATE TABLE t (k VARCHAR(4) CHARSET {charset} PRIMARY KEY, v INT, KEY (v))", "SET @one = 1")
-    rows(client, f"INSERT INTO t VALUES (x'{stored}', 1), (x'{twin}', 2)")
+    group.server.query(f"INSERT INTO relay.t VALUES (x'{stored}', 1), (x'{twin}', 2)")
     for statement in ("DELETE FROM t WHERE v = @one", "UPDATE t SET v = v + @one", "CREATE TEMPORARY TABLE c SELECT k FROM t"):
         with pytest.raises(pymysql.MySQLError, match="1235.*exact Unicode form"):
             rows(client, statement)

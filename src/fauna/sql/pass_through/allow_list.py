@@ -73,7 +73,7 @@ EVERYWHERE: Final = _entries(
 )
 """The entries for statements, generated columns and checks."""
 
-COPY_DATES: Final = frozenset({"DATE", "CAST_DATE"})
+COPY_DATES: Final = frozenset({"DATE", "CAST_DATE", CHOICE})
 """The entries that do not apply to dates under NO_ZERO_DATE or NO_ZERO_IN_DATE."""
 
 IN_STATEMENTS: Final = _entries(
@@ -98,7 +98,7 @@ IN_DEFINITIONS: Final = IN_QUERIES | _entries(
     ("SQRT", "[iudf]"),
     ("LPAD RPAD", "[sciu]i[sc]", {1: r"\d{1,3}"}),
     ("REPLACE", "[sc]{3}", {2: "(?s:.*)"}),
-    ("SUBSTRING_INDEX", "[sc]{2}i"),
+    ("SUBSTRING_INDEX", "[sc]{2}i", {2: r"\d{1,4}"}),
     ("WEEK YEARWEEK", "[DT]i", {1: "[0-7]"}),
     ("UNHEX", "[sc]"),
     ("REGEXP", "[sciu][sc]", {1: r"([ -z|~]|\{\d+(,\d*)?\})+"}),
