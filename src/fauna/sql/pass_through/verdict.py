@@ -580,7 +580,8 @@ class _Statements(_Expressions):
         is_copy = isinstance(node, ColumnRef) and node.type == column.sql_type and target not in "g!Z"
         if any(isinstance(each, ColumnRef) and not each.unwritten for each in everything(node)):
             self._copied([value], f"the assignment to {column.name}")
-        is_unchecked = value.letter == "y" and column.sql_type.collation.startswith("ascii")  # MariaDB stores any byte there
+        # MariaDB stores any byte as ascii, and converts a text to ascii before it looks for an ENUM's member.
+        is_unchecked = (value.letter == "y" or target == "e") and column.sql_type.collation.startswith("ascii")
         _require(not is_unchecked, f"the assignment to {column.name}")
         allowed = listed.CONSTANT_STORES if _is_given(node) or value.letter == "N" else listed.STORES
         _require(is_copy or target in allowed.get(value.letter, ""), f"the assignment to {column.name}")
