@@ -272,6 +272,24 @@ class Grammar:
         return f"SELECT {', '.join(outputs)} {rows} ORDER BY {', '.join(keys)} {page}"
 
 
+def short_query(random: Random) -> str:
+    """Return a query of one table that needs only a merge: its order may have ties, and its texts several spellings."""
+    names = [random.choice(_USUAL) for _ in range(random.randint(1, 3))]
+    tests = [f"{name} {random.choice(['=', '=', '<', '>='])} {constant(random, name)}" for name in random.sample(_USUAL, 2)]
+    tests = tests[: random.choice([0, 1, 1, 1, 2])]
+    source = f"FROM t{random.randrange(TABLES)}" + f" WHERE {' AND '.join(tests)}" * bool(tests)
+    kind = random.choice(["rows", "rows", "rows", "DISTINCT", "totals"])
+    if kind == "totals":
+        totals = [
+            f"{random.choice(['COUNT', 'MIN', 'MAX', *['SUM'] * (COLUMNS[name][1] == 'number')])}({name})" for name in names
+        ]
+        return f"SELECT {', '.join(totals)} {source}"
+    keys = random.sample(names if kind == "DISTINCT" else _USUAL, random.randint(0, len(names)))
+    order = f" ORDER BY {', '.join([key + random.choice(['', ' DESC']) for key in keys])}" * bool(keys)
+    limit = random.choice(["", "", f" LIMIT {random.randrange(9)}", f" LIMIT {random.randrange(9)}, {random.randrange(9)}"])
+    return f"SELECT {'DISTINCT ' * (kind == 'DISTINCT')}{', '.join(names)} {source}{order}{limit}"
+
+
 class Difference(NamedTuple):
     seed: int
     sql: str

@@ -7,6 +7,7 @@ from typing import Final
 
 from fauna.catalog.schema import Table
 from fauna.nodes import immutable
+from fauna.plan.merge import Merge
 from fauna.plan.parameters import BuildOne, ShardStatement, Supply
 from fauna.sqltypes import Stored
 
@@ -151,6 +152,7 @@ class Distribution:
     apart    for history queries inside a transaction: fetches each table separately, because a connection that has read the
              row-version file keeps that snapshot until its transaction ends
     inputs   the subqueries that the leading gathers belong to
+    merge    replaces `final` and `by_row` if the results of the only gather are short
     """
 
     home: Route
@@ -159,3 +161,4 @@ class Distribution:
     by_row: bool = False
     apart: Distribution | None = None
     inputs: tuple[Input, ...] = ()
+    merge: Merge | None = None

@@ -8,19 +8,10 @@ from typing import Any, Final
 
 from fauna.nodes import immutable
 from fauna.plan.distribution import Distribution
+from fauna.plan.merge import SortKey
 from fauna.plan.parameters import ShardStatement, Supply
 from fauna.plan.required_privileges import NO_REQUIRED_PRIVILEGES, RequiredPrivileges
 from fauna.sqltypes import ResultColumn, Stored
-
-
-@immutable
-class SortKey:
-    """A sort key.  of_all: maps the texts of column `position` to values that sort like them.  NULL comes first."""
-
-    position: int
-    of_all: Callable[[list[str]], Sequence[Any]]
-    nullable: bool
-    descending: bool
 
 
 @immutable

@@ -17,6 +17,7 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.nodes import immutable
 from fauna.plan.context import current
 from fauna.plan.distribution import Distribution, Gather, Input, Route
+from fauna.plan.merge import Merge
 from fauna.plan.parameters import ShardStatement, Supply
 from fauna.plan.writing import ChangePlan, DeletePlan, UpdatePlan
 from fauna.sqltypes import Stored
@@ -37,12 +38,13 @@ class GatherFrom:
 
 @immutable
 class GatherAndFinish:
-    """A scatter-gather step.  final, by_row, inputs: as in `Distribution`."""
+    """A scatter-gather step.  final, by_row, inputs, merge: as in `Distribution`."""
 
     gathers: tuple[GatherFrom, ...]
     final: ShardStatement | None
     by_row: bool
     inputs: tuple[Input, ...] = ()
+    merge: Merge | None = None
 
 
 @immutable
@@ -70,7 +72,7 @@ def to_read(
     if home is not None and len(home) <= 1:
         return OnOneShard(next(iter(home), SINGLE_SHARD))
     gathers = [GatherFrom(gather, _shards(gather.route, args, supply, shards)) for gather in distribution.gathers]
-    return GatherAndFinish(tuple(gathers), distribution.final, distribution.by_row, distribution.inputs)
+    return GatherAndFinish(tuple(gathers), distribution.final, distribution.by_row, distribution.inputs, distribution.merge)
 
 
 def to_write(plan: ChangePlan, args: Sequence[Stored], supply: Supply, shards: int) -> WriteOnShards:
@@ -81,6 +83,15 @@ def to_write(plan: ChangePlan, args: Sequence[Stored], supply: Supply, shards: i
         return _WRITE_ON_FIRST
     found = range(shards) if plan.route is None else _shards(plan.route, args, supply, shards)
     return WriteOnShards(found, copies=plan.spread == "BROADCAST")
+
+
+def only_shard(route: Route | None, args: Sequence[Stored], supply: Supply) -> int | None:
+    """Return the shard that a route names, unless it names several or none in particular."""
+    found = _routed(route, args, supply) if route is not None else None
+    if found is None or len(found) != 1:
+        return None
+    (shard,) = found
+    return shard
 
 
 def _shards(route: Route, args: Sequence[Stored], supply: Supply, shards: int) -> Sequence[int]:

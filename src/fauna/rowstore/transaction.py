@@ -271,7 +271,7 @@ class RemoteTransaction:
 
     # ── hooks of the session ──
 
-    def open_snapshot(self) -> None:
+    def open_snapshot(self, inline: bool = False) -> None:
         if not self.begun:
             starting, self._restoring = self._owner.starting(self.isolation)
             if not self._restoring:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from fauna.catalog.slot_map import SlotMap
 from fauna.execute import scatter_gather
+from fauna.execute.merging import merged
 from fauna.execute.run import Counts, Run
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.query import QueryPlan
@@ -19,8 +20,9 @@ from fauna.result.packets import PacketForms, Packets, PacketSource
 from fauna.session import system_time
 from fauna.session.read_ahead import read_packets_ahead
 from fauna.shard.engine_errors import NoSuchObject, PlanOutdated
+from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.shard import Params, Rows, Transaction
-from fauna.sqltypes import MustMove, Stored
+from fauna.sqltypes import INT64_MAX, MustMove, Row, Stored
 from fauna.txn.statement_snapshot import reading_shards
 
 if TYPE_CHECKING:
@@ -50,9 +52,7 @@ class EmbeddedShards:
                 raise MustMove
             return self._on_shared_snapshot(step, statement, args)
         if not isinstance(step, OnOneShard):
-            if inline:
-                raise MustMove
-            return self._on_several(transaction, step, statement, args)
+            return self._on_several(transaction, step, statement, args, inline)
         params = statement.params
         values = args if params.as_given == len(args) else params.build(args, session.supply)
         storage = session.storage
@@ -67,28 +67,43 @@ class EmbeddedShards:
         states = session.statement.past_states
         return _kept(session, states, rows) if states else rows
 
-    def _on_several(self, transaction: Transaction | None, step: GatherAndFinish, statement: ShardStatement, args: Args) -> Rows:
+    def _on_several(
+        self, transaction: Transaction | None, step: GatherAndFinish, statement: ShardStatement, args: Args, inline: bool
+    ) -> Rows:
         """Read several shards at one snapshot: the transaction's, or else one for this query."""
-        from fauna.execute.executor import FOR_VALUE
-
         session = self._session
         shards, watch = session.storage.shards, session.watch
+        if inline and step.merge is None:
+            raise MustMove
         if transaction is not None and not transaction.reads_latest:
-            transaction.open_snapshot()  # before several threads ask for it
+            transaction.open_snapshot(inline)  # before several threads ask for it
         if transaction is not None and (transaction.holds_lock or not transaction.reads_latest and transaction.slots is None):
-            return self.lock_and_read(transaction, step, statement, args, FOR_VALUE)  # DDL, or SERIALIZABLE
-        snapshot = session.storage.engine.open_snapshot() if transaction is None or transaction.reads_latest else None
+            from fauna.execute.executor import FOR_VALUE
 
-        def read(shard: int, part: ShardStatement, params: Params) -> Rows:
+            if inline:
+                raise MustMove
+            return self.lock_and_read(transaction, step, statement, args, FOR_VALUE)  # DDL, or SERIALIZABLE
+        snapshot = session.storage.engine.open_snapshot(inline) if transaction is None or transaction.reads_latest else None
+
+        def read(shard: int, part: ShardStatement, params: Params, inline: bool = False) -> Rows:
             if transaction is None:
-                return shards[shard].query(part, params, inline=False, watch=watch, snapshot=snapshot)
-            return transaction.reader(shard).query(part, params, inline=False, snapshot=snapshot)
+                return shards[shard].query(part, params, inline=inline, watch=watch, snapshot=snapshot)
+            return transaction.reader(shard).query(part, params, inline=inline, snapshot=snapshot)
 
         done = snapshot.close if snapshot is not None else _nothing
-        if (snapshot.slots if snapshot is not None else _slots_read(session, transaction)) is not session.scope.slots:
+        try:
+            if (snapshot.slots if snapshot is not None else slots_read(session, transaction)) is not session.scope.slots:
+                raise PlanOutdated
+            found = _merged(session, step, args, read)
+            if found is None and inline:
+                raise MustMove
+        except BaseException:
             done()
-            raise PlanOutdated
-        return _rows(session, step, args, read, done)
+            raise
+        if found is None:
+            return _rows(session, step, args, read, done)
+        done()
+        return MemoryRows(found)
 
     def _on_shared_snapshot(self, step: ReadStep, statement: ShardStatement, args: Args) -> Rows:
         session = self._session
@@ -152,7 +167,7 @@ class EmbeddedShards:
     def _used_other_slots(self, transaction: Transaction | None, statement: ShardStatement) -> bool:
         """Tell whether a query has read tables under another slot map than that of its plan."""
         session = self._session
-        if session.storage.gate is None or _slots_read(session, transaction) is session.scope.slots:
+        if session.storage.gate is None or slots_read(session, transaction) is session.scope.slots:
             return False
         return bool(statement.tables) or statement.calls or statement.reads_past
 
@@ -231,6 +246,24 @@ def _nothing() -> None:
     pass
 
 
+def _merged(session: State, step: GatherAndFinish, args: Args, read: Callable[..., Rows]) -> list[Row] | None:
+    """Return the result if it needs no scratch database, and each shard gives its rows within the limits of the event loop."""
+    if step.merge is None or session.statement.fetch_stats is not None or session.statement.past_states:
+        return None
+    (placed,), context, supply = step.gathers, session.diagnostics.context, session.supply
+    part, warnings_count, rows = step.merge.statement, context.warnings_count, list[Row]()
+    try:
+        params = part.params.build(args, supply)
+        for shard in placed.shards:
+            rows += read(shard, part, params, True).fetch(INT64_MAX)
+        if step.final is None or len(rows) <= supply("gather_rows_max"):
+            return merged(step.merge, rows, args, supply)
+    except MustMove:
+        pass
+    context.discard_warnings(warnings_count)
+    return None
+
+
 def _reads_past(session: State) -> scatter_gather.Read:
     """Return a reader outside any transaction, because a transaction's connections may see outdated history."""
     shards, watch = session.storage.shards, session.watch
@@ -255,7 +288,7 @@ def _keeping(session: State, states: Sequence[tuple[int, int]], read: scatter_ga
     return lambda shard, statement, params: _kept(session, states, read(shard, statement, params))
 
 
-def _slots_read(session: State, transaction: Transaction | None) -> SlotMap:
+def slots_read(session: State, transaction: Transaction | None) -> SlotMap:
     """Return the slot map of the data that has just been read."""
     slots = transaction.slots if transaction is not None else None
     return slots if slots is not None else session.storage.visible_slots()

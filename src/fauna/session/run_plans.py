@@ -123,6 +123,8 @@ def _query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | Non
     else:
         shards = session.scope.slots.shards
         step = to_read(plan.distribution, args, session.supply, shards, in_transaction=transaction is not None)
+        if not isinstance(step, OnOneShard):
+            sort, statement = None, plan.statement
     if forms is not None and plan.in_c and isinstance(step, OnOneShard):
         warnings, count = len(context.warnings), context.warnings_count
         result = _in_c(session, transaction, step, plan, args, forms)
@@ -259,9 +261,9 @@ def _result(
             raise MustMove
         listed = list(rows) if rows.ready else buffered_rows(rows)
         if sort is not None:
-            from fauna.execute import short_sort
+            from fauna.execute.merging import in_order
 
-            listed = short_sort.in_order(listed, sort)
+            listed = in_order(listed, sort.keys if sort.distinct else (), sort.keys)
             session.watch.add_stats(SORTED)
         if plan.count is None:
             session.diagnostics.found_rows = plan.found_rows(len(listed), args, session.supply)

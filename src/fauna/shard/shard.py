@@ -195,7 +195,7 @@ class Transaction(Protocol):
         """End a client's statement. Unless that is `retried`, its lock request is withdrawn."""
         ...
 
-    def open_snapshot(self) -> None:
+    def open_snapshot(self, inline: bool = False) -> None:
         """Open the snapshot of REPEATABLE READ, if it is not open yet."""
         ...
 

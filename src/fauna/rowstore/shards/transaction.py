@@ -165,7 +165,7 @@ class ShardedTransaction:
             self._branch(shard).control("DO 0")  # if it is still down, its error says so
             raise self.abort(error("SNAPSHOT_LACKS_SHARD", shard))
 
-    def open_snapshot(self, needed: int | None = None) -> None:
+    def open_snapshot(self, inline: bool = False, needed: int | None = None) -> None:
         """Take the snapshots of all shards at one moment, because a later one could show half of another transaction."""
         if self._snapshot is not None or self.isolation is not Isolation.REPEATABLE_READ:
             return

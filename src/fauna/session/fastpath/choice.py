@@ -28,7 +28,7 @@ def _choose(plan: Plan) -> Path | None:
     from fauna.session.fastpath.select import lock_row, select
 
     if type(plan) is QueryPlan and plan.in_c:
-        return select if plan.tables and plan.distribution is None and not plan.requirements.hashes else None
+        return select if plan.tables and _reads_present(plan) and not plan.requirements.hashes else None
     if not isinstance(plan, (QueryPlan, InsertPlan, UpdatePlan, DeletePlan)):
         return None
     if plan.requirements.calls or plan.requirements.hashes or plan.sequences or plan.locks or getattr(plan, "notes", ()):
@@ -37,7 +37,9 @@ def _choose(plan: Plan) -> Path | None:
         if not _has_plain_rows(plan):
             return None
         is_one_row = len(plan.rows) == 1 and plan.rows[0].values is not None
-        return insert if is_one_row and not (plan.upsert or plan.ignore or plan.reads_back) else insert_any
+        if is_one_row and not (plan.upsert or plan.ignore or plan.reads_back):
+            return insert
+        return insert_any if plan.place is None else None
     statement = plan.statement
     if not statement.is_pure or statement.reads_past:
         return None
@@ -45,11 +47,13 @@ def _choose(plan: Plan) -> Path | None:
         is_plain = (
             plan.locking == "WAIT" and len(plan.match) == 1 and not (plan.into or plan.count or plan.offset or plan.may_overflow)
         )
-        if not is_plain or plan.distribution is not None:
+        if not is_plain:
             return None
         if plan.match[0].find.params.sources != statement.params.sources:
             return None
-    elif plan.spread or plan.ignore or (plan.auto >= 0 if isinstance(plan, UpdatePlan) else plan.returning is not None):
+    elif plan.spread == "BROADCAST" or plan.ignore:
+        return None
+    elif plan.auto >= 0 if isinstance(plan, UpdatePlan) else plan.returning is not None:
         return None
     searches = statement.searches()
     if len(searches) != 1:
@@ -59,9 +63,15 @@ def _choose(plan: Plan) -> Path | None:
     return change if searches[0].is_unique else change_few
 
 
+def _reads_present(plan: QueryPlan) -> bool:
+    return plan.distribution is None or plan.distribution.apart is None
+
+
 def _has_plain_rows(plan: InsertPlan) -> bool:
-    """Tell whether the rows of an INSERT can be computed twice, and each is one write to the first shard."""
-    if plan.selected or plan.replacement or plan.triggered or plan.view_check or plan.returned or plan.parents or plan.place:
+    """Tell whether the rows of an INSERT can be computed twice, and each is one write to one shard."""
+    if plan.selected or plan.replacement or plan.triggered or plan.view_check or plan.returned or plan.parents:
+        return False
+    if plan.place is not None and plan.place.everywhere or plan.spread_keys or plan.late_keys or plan.children:
         return False
     if plan.auto >= 0 and plan.columns[plan.auto].sql_type.kind not in INTEGERS:
         return False
@@ -77,7 +87,7 @@ def plans_of_rows(session: State, normalized: Normalized) -> Plans | None:
     found: list[tuple[InsertPlan, Sequence[Sequence[Stored]]]] = []
     for segment in (normalized, *normalized.more):
         cached = session.instance.plans.kept(segment.digest, session.scope.key, segment)
-        if cached is None or not isinstance(plan := cached.plan, InsertPlan) or path_of(plan) is None:
+        if cached is None or not isinstance(plan := cached.plan, InsertPlan) or plan.place or path_of(plan) is None:
             return None
         rows = rows_of(segment)
         if plan.requirements.held_by is not session.security.granted_privileges or not cached.serves_all(rows, segment.text):

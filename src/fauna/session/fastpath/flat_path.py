@@ -1,4 +1,4 @@
-"""The flat path: a cached statement on the only shard goes from its arguments to its reply in a few calls.
+"""The flat path: a cached statement on this process's shards goes from its arguments to its reply in a few calls.
 
 The general path sets up a statement from nothing. Here the session stays set up from one flat statement to the next: they share
 one `Statement`, and leave the context as `new_context` gives it to a query. So a statement checks only what other sessions can
@@ -82,8 +82,8 @@ class FlatPath:
         """Run a statement whose plan was found under the session's scope, or raise GaveUp.  key: its digest, or its text."""
         session, storage, statement = self.session, self.storage, self._statement
         if (
-            session.scope_is_old or session.scope.catalog is not storage.catalog or storage.gate is not None
-            or session.table_locks.active
+            session.scope_is_old or session.scope.catalog is not storage.catalog or session.table_locks.active
+            or storage.gate is not None and storage.gate.is_taken
             or self._statistics.bulk_rows and type(plan) is not InsertPlan and self._statistics.is_behind()
         ):  # fmt: skip
             raise GaveUp

@@ -7,13 +7,15 @@ from typing import Any
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.plan.query import QueryPlan
+from fauna.plan.steps import GatherAndFinish, only_shard, to_read
 from fauna.result import Result
 from fauna.result.packets import Replies
+from fauna.session.embedded_shards import slots_read
 from fauna.session.fastpath.flat_path import FlatPath
 from fauna.session.fastpath.write import writer_for
 from fauna.session.state import STATUS_IN_TRANSACTION
 from fauna.shard.engine_errors import PlanOutdated
-from fauna.sqltypes import Stored
+from fauna.sqltypes import INT64_MAX, Stored
 
 
 def select(flat: FlatPath, plan: QueryPlan, args: Sequence[Stored], replies: Replies | None) -> bytes | Result | None:
@@ -21,6 +23,11 @@ def select(flat: FlatPath, plan: QueryPlan, args: Sequence[Stored], replies: Rep
     session, transactions, statement = flat.session, flat.transactions, plan.statement
     if plan.requirements.held_by is not session.security.granted_privileges:
         return None
+    number: int | None = SINGLE_SHARD
+    if plan.distribution is not None:
+        number = only_shard(plan.distribution.home, args, flat.supply)
+    if number is None:
+        return _select_on_several(flat, plan, args)
     form = None
     if replies is not None:
         form = replies.first_form(plan.columns)
@@ -33,13 +40,13 @@ def select(flat: FlatPath, plan: QueryPlan, args: Sequence[Stored], replies: Rep
     params = statement.params
     values = args if params.as_given == len(args) else params.build(args, flat.supply)
     transaction: Any = transactions.current
-    reader = transaction.statements.get(SINGLE_SHARD) if transaction is not None and transactions.explicit else None
+    reader = transaction.statements.get(number) if transaction is not None and transactions.explicit else None
     if reader is None and (transaction := transactions.for_reading()) is not None:
-        reader = transaction.reader(SINGLE_SHARD)
+        reader = transaction.reader(number)
     found: Any
     if reader is None:
         transactions.next.clear()
-        shard, status = flat.storage.shards[SINGLE_SHARD], flat.status
+        shard, status = flat.storage.shards[number], flat.status
         if form is not None:
             found = shard.packets(statement, values, form, session.watch)
         else:
@@ -51,7 +58,7 @@ def select(flat: FlatPath, plan: QueryPlan, args: Sequence[Stored], replies: Rep
         else:
             found = list(reader.query(statement, values, inline=False))
             transaction.pause(False)
-    if flat.storage.gate is not None:  # resharding has begun meanwhile
+    if flat.storage.gate is not None and slots_read(session, transaction) is not session.scope.slots:
         raise PlanOutdated
     if found is None:
         return None
@@ -61,14 +68,32 @@ def select(flat: FlatPath, plan: QueryPlan, args: Sequence[Stored], replies: Rep
     flat.counts["Com_select"] += 1
     if form is None or replies is None:
         return Result(plan.columns, iter(found), flat.context.warnings_count, status, ready=True)
-    if reader is None and not flat.context.warnings_count:
+    if reader is None and plan.distribution is None and not flat.context.warnings_count:
         replies.repeatable = plan.columns
     return form.whole(found[0], count, status, flat.context.warnings_count)
 
 
+def _select_on_several(flat: FlatPath, plan: QueryPlan, args: Sequence[Stored]) -> Result | None:
+    """Run a query whose shards' results are merged in memory.  A long one raises MustMove."""
+    session = flat.session
+    step = to_read(plan.distribution, args, flat.supply, session.scope.slots.shards)
+    if not flat.inline or isinstance(step, GatherAndFinish) and step.merge is None:
+        return None
+    transaction = flat.transactions.for_reading()
+    found = session.executor.read(transaction, step, plan.statement, args, inline=True).fetch(INT64_MAX)
+    if transaction is None:
+        flat.transactions.next.clear()
+    flat.diagnostics.row_count = -1
+    flat.diagnostics.found_rows = plan.found_rows(len(found), args, flat.supply)
+    flat.counts["Com_select"] += 1
+    status = flat.status if transaction is None else flat.status | STATUS_IN_TRANSACTION
+    return Result(plan.columns, iter(found), flat.context.warnings_count, status, ready=True)
+
+
 def lock_row(flat: FlatPath, plan: QueryPlan, args: Sequence[Stored], replies: Replies | None) -> bytes | Result | None:
     """Run a locking read by a unique key, inside a transaction."""
-    writer = writer_for(flat, plan) if flat.transactions.explicit else None
+    number = SINGLE_SHARD if plan.distribution is None else only_shard(plan.distribution.home, args, flat.supply)
+    writer = writer_for(flat, plan, number) if number is not None and flat.transactions.explicit else None
     if writer is None:
         return None
     statement, form = plan.statement, None

@@ -13,6 +13,7 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import SqlError
 from fauna.plan.parameters import ConstantRefused
 from fauna.plan.query import QueryPlan
+from fauna.plan.steps import only_shard
 from fauna.plan.writing import DeletePlan, InsertPlan, UpdatePlan
 from fauna.result import Result
 from fauna.result.packets import Replies
@@ -23,8 +24,8 @@ from fauna.shard.shard import REPEATABLE_READ
 from fauna.sqltypes import INT64_MAX, Stored, Ticket
 
 
-def writer_for(flat: FlatPath, plan: QueryPlan | InsertPlan | UpdatePlan | DeletePlan) -> Any:
-    """Begin the statement and return its writer, or None if it needs the general path."""
+def writer_for(flat: FlatPath, plan: QueryPlan | InsertPlan | UpdatePlan | DeletePlan, shard: int = SINGLE_SHARD) -> Any:
+    """Begin the statement and return a shard's writer, or None if it needs the general path."""
     session, transactions, storage = flat.session, flat.transactions, flat.storage
     instance = session.instance
     if (
@@ -33,16 +34,16 @@ def writer_for(flat: FlatPath, plan: QueryPlan | InsertPlan | UpdatePlan | Delet
     ):  # fmt: skip
         return None
     transaction: Any = transactions.current
-    if transaction is None or (writer := transaction.statements.get(SINGLE_SHARD)) is None:  # one that has ended has none
+    if transaction is None or (writer := transaction.statements.get(shard)) is None:  # one that has ended has none
         if transaction is None and flat.alone is not None and not transactions.explicit:
             transaction = transactions.begin_alone(flat.alone)
         elif transactions.is_read_only:
             return None
         else:
             transaction = transactions.for_writing()
-        writer = transaction.writer(SINGLE_SHARD)
+        writer = transaction.writer(shard)
     transaction.lock()
-    if session.scope.catalog is not storage.catalog or storage.gate is not None:
+    if session.scope.catalog is not storage.catalog:
         raise NoSuchObject("the catalog changed")
     return writer
 
@@ -59,7 +60,8 @@ def change(
     flat: FlatPath, plan: UpdatePlan | DeletePlan, args: Sequence[Stored], replies: Replies | None
 ) -> bytes | Result | None:
     """Run an UPDATE or DELETE."""
-    writer = writer_for(flat, plan)
+    shard = only_shard(plan.route, args, flat.supply) if plan.spread else SINGLE_SHARD
+    writer = writer_for(flat, plan, shard) if shard is not None else None
     if writer is None:
         return None
     statement, context, counts = plan.statement, flat.context, flat.counts
@@ -124,7 +126,11 @@ def insert(flat: FlatPath, plan: InsertPlan, args: Sequence[Stored], replies: Re
         row = list(row)
         row[auto] = number
     try:
-        writer.write(plan.insert, row, inline=flat.inline, renumbers=counter is None)
+        if (place := plan.place) is not None:
+            if plan.numbers_rows:
+                row = [*row, flat.session.instance.numbers.row_ids.next(plan.table)]
+            writer = writer.branch.writer(place.shard_of([row[position] for position in place.positions] or row[-1:]))
+        writer.write(plan.insert, row, inline=flat.inline, renumbers=counter is None and place is None)
     except Exception as problem:
         if counter is not None and is_generated:
             counter.give_back(number)

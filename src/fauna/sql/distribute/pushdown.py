@@ -38,6 +38,7 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.operations import SAME, SUM_OF_WORD_COUNTS, WORD_COUNTS, FullTextRelevance, Near, OneValue
 from fauna.plan.distribution import COMPUTED, Distribution, Gather, Input, Route
+from fauna.plan.merge import Merge
 from fauna.plan.parameters import ShardStatement
 from fauna.sql.bind.bound_trees import everything, nodes_of, rewritten, with_parts
 from fauna.sql.bind.context import BindContext
@@ -49,8 +50,9 @@ from fauna.sql.distribute.early_aggregation import aggregated_early
 from fauna.sql.distribute.fragments import Fragment, Layout, layout_of, table_name, tables_in
 from fauna.sql.distribute.from_clause import Colocated, colocated_in, filters_of, required_sources, required_terms, with_sources
 from fauna.sql.distribute.gathers import compiled, gather_of
+from fauna.sql.distribute.merges import merge_of, merge_of_stream, without_groups
 from fauna.sql.distribute.page_order import with_total_order
-from fauna.sql.distribute.partial_aggregates import GATHERED, is_indifferent, split
+from fauna.sql.distribute.partial_aggregates import GATHERED, is_distinct_texts, is_indifferent, split
 from fauna.sql.distribute.place import is_spread
 from fauna.sql.distribute.query_parts import free_sources, is_closed, mentions_of, sources_in
 from fauna.sql.distribute.shard_pruning import everywhere, first, route_of_source, terms_of, together
@@ -74,7 +76,9 @@ def distribution_of(context: BindContext, query: BoundQuery) -> Distribution | N
     else:
         home = together([route_of_source(catalog, source, terms) for source, terms in mentions])
     final, by_row = planner.plan(query, local, may_stream=True)
-    return Distribution(home, tuple(planner.gathers), final, by_row, apart, tuple(planner.inputs))
+    is_plain = len(planner.gathers) == 1 and planner.gathers[0].statement.is_pure and not (has_past or context.guards)
+    merge = planner.merge if is_plain and not planner.inputs else None
+    return Distribution(home, tuple(planner.gathers), final, by_row, apart, tuple(planner.inputs), merge)
 
 
 def _route_of_rows(catalog: Catalog, select: BoundSelect) -> Route:
@@ -87,7 +91,10 @@ def _route_of_rows(catalog: Catalog, select: BoundSelect) -> Route:
 
 
 class _Planner:
-    """The planner of a query and its inputs.  table_by_table: no statement reads two tables, unless it is the whole query."""
+    """The planner of a query and its inputs.  table_by_table: no statement reads two tables, unless it is the whole query.
+
+    merge  that of the last SELECT that was pushed down whole
+    """
 
     def __init__(self, context: BindContext, *, table_by_table: bool) -> None:
         self._context = context
@@ -96,6 +103,7 @@ class _Planner:
         self._values: list[tuple[QueryOp, Typed]] = []
         self.gathers: list[Gather] = []
         self.inputs: list[Input] = []
+        self.merge: Merge | None = None
 
     def in_scratch_only(self, query: BoundQuery) -> Distribution:
         final = self._in_scratch(query)
@@ -112,13 +120,19 @@ class _Planner:
         name, route, whole_groups = f"g{next(self._numbers)}", _route_of_rows(catalog, query), local.has_whole_groups(query)
         if may_stream and whole_groups and not query.order_by and not query.distinct and query.limit is None:
             by_row = isinstance(query.source, TableSource) and not query.group_by
-            self.gathers.append(gather_of(self._context, name, _streamed(query, by_row), route))
+            layout = _streamed(query, by_row)
+            self.gathers.append(gather_of(self._context, name, layout, route))
+            self.merge = merge_of_stream(self.gathers[-1].statement, layout.select, by_row)
             return None, by_row
         in_order = with_total_order(query, remote=self._context.remote)
-        part, finish, first_row = split(in_order, whole_groups=whole_groups, ordered=not is_indifferent(query))
+        part, finish, first_row = phases = split(in_order, whole_groups=whole_groups, ordered=not is_indifferent(query))
         layout = layout_of(part, first_row)
         table = table_name(name, layout.columns)
         self.gathers.append(gather_of(self._context, table, layout, route))
+        short = self.gathers[-1].statement
+        if is_distinct_texts(query) and first_row == 0 and not self._context.remote:
+            short = self._context.compiler.statement(without_groups(phases))
+        self.merge = merge_of(short, phases)
         return self._context.compiler.statement(replace(finish, source=GatheredSource(table, GATHERED))), False
 
     def _in_scratch(self, query: BoundQuery) -> ShardStatement:

@@ -5,18 +5,26 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import closing, suppress
 from itertools import product
-from typing import NamedTuple
+from pathlib import Path
+from random import Random
+from typing import Any, NamedTuple
 
 import pytest
 
 from fauna.catalog.schema import Table
 from fauna.catalog.shard_slots import comparison_class, slot_function
 from fauna.errors import SqlError
+from fauna.execute.merging import merged
+from fauna.session import embedded_shards
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.sql.runtime.collation import casefold_key
+from fauna.sqltypes import MustMove
+from tests.extent import extent
+from tests.generators.distributed import schema_script, short_query
 from tests.unit.session.conftest import rows
 from tests.unit.session.instances import connect, opened
 from tests.unit.session.running import ask, run_on
@@ -114,6 +122,28 @@ def test_only_the_needed_rows_are_fetched(shops: Shops, query: str) -> None:
         fetched[names] += count
     assert fetched.keys() == FETCHED_AT_MOST[query].keys()
     assert fetched <= Counter(FETCHED_AT_MOST[query])
+
+
+@pytest.mark.parametrize("seed", range(extent(4, 200)))
+def test_a_merge_in_memory_gives_the_rows_of_the_scratch_database(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, seed: int
+) -> None:
+    random, merges = Random(seed), []
+
+    def merged_or_not(*arguments: Any) -> list[Any]:
+        merges.append(arguments)
+        if len(merges) % 2:
+            raise MustMove
+        return merged(*arguments)
+
+    monkeypatch.setattr(embedded_shards, "merged", merged_or_not)
+    with closing(opened(tmp_path / "data", 4)) as instance, closing(connect(instance)) as session:
+        for statement in schema_script(random):
+            with suppress(SqlError):  # a shard key cannot be NULL
+                ask(session, statement)
+        for query in [short_query(random) for _ in range(150)]:
+            assert ask(session, query) == ask(session, query), query
+    assert len(merges) > 60
 
 
 def test_a_key_goes_only_to_its_shard(shops: Shops) -> None:

@@ -199,7 +199,7 @@ class Exclusive:
         if not retried:
             self.stop_waiting()
 
-    def open_snapshot(self) -> None:
+    def open_snapshot(self, inline: bool = False) -> None:
         pass
 
     def stop_waiting(self) -> None:

@@ -6,7 +6,8 @@ from dataclasses import replace
 
 from fauna.ir.expressions import BoundQuery, BoundSelect, ColumnRef, Typed, indexed, place_of
 from fauna.native.library import Sort
-from fauna.plan.query import ShortSort, SortKey
+from fauna.plan.merge import SortKey
+from fauna.plan.query import ShortSort
 from fauna.sql.bind.context import BindContext
 from fauna.sql.runtime.collation import is_supported, levels_of, sort_keys
 from fauna.sql.runtime.collation_in_c import collation_in_c
@@ -25,17 +26,17 @@ def short_sort(context: BindContext, query: BoundQuery) -> ShortSort | None:
     keys, in_c = [], []
     for key in query.order_by:
         position = place_of(query, key)
-        if position is None or not _is_text(query.outputs[position].expr):
+        if position is None or not is_sortable_text(query.outputs[position].expr):
             return None
-        expr = query.outputs[position].expr
-        collation = expr.type.collation
-        keys.append(SortKey(position, sort_keys(collation), expr.nullable, key.descending))
+        collation = query.outputs[position].expr.type.collation
+        keys.append(SortKey(position, sort_keys(collation), key.descending))
         in_c.append((position, collation_in_c(collation), key.descending))
     unsorted = context.compiler.statement(replace(query, order_by=(), distinct=False))
     return ShortSort(unsorted, tuple(keys), query.distinct, Sort(tuple(in_c), query.distinct))
 
 
-def _is_text(node: Typed) -> bool:
+def is_sortable_text(node: Typed) -> bool:
+    """Tell whether `sort_keys` orders a value as the engine does."""
     if not isinstance(node, ColumnRef) or node.table is None or node.type.kind not in CHARS or indexed(node):
         return False
     return bool(node.type.collation) and is_supported(node.type.collation) and not levels_of(node.type.collation)
