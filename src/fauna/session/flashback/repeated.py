@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from itertools import product
+from itertools import batched, product
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -120,6 +120,12 @@ def pass_over_returned_rows(session: State, sample: Sample) -> None:
         missing = f"t IS NULL AND n IN (SELECT n FROM {undo.was} WHERE {group}) AND n {kind} (SELECT n FROM {undo.made})"
         numbers = sample.numbers(missing)
         if numbers and (reversals := _reversals(session, sample, numbers, as_deleted=True)) and _stands(session, reversals):
+            all_numbers = [n for (n,) in undo.space.rows(f"SELECT n FROM {undo.plan} WHERE {missing}")]
+            for part in batched(all_numbers, max(1, _COMPARED_BYTES // (undo.row_bytes + 256)), strict=False):
+                if not (reversals := reversals & _reversing(session, sample, part, True)):
+                    raise error(
+                        "ALREADY_UNDONE", undo.name, f" in part, and no key of {undo.table.name} tells which rows are back"
+                    )
             undo.space.run(f"UPDATE {undo.plan} SET applies = 0, conflict = 0 WHERE {missing}")
 
 

@@ -174,10 +174,11 @@ class Merge:
         differs = chained("OR", [self._differs(column, each) for column, each in zip(self._columns, restores, strict=True)])
         present = f"FROM n LEFT JOIN a ON {joined('a', 'n')} LEFT JOIN b ON {joined('b', 'n')} WHERE"
         is_reused = "0" if self._key == [ROWID] else f"NOT {is_restored}"  # a later row may have any hidden id
+        is_absent, returned = f"NOT EXISTS (SELECT 1 FROM n WHERE {joined('b', 'n')})", "'INSERT', 0"
         if self._key == [ROWID]:
-            is_absent = f"{not self._has_returned_rows():d}"
-        else:
-            is_absent = f"NOT EXISTS (SELECT 1 FROM n WHERE {joined('b', 'n')})"
+            is_absent = "1"
+            if (missing := self._missing_among_returned()) is not None:  # such a row may have come back and changed since
+                is_absent, returned = f"b.rowid IN ({missing})", f"iif({self._overwrites:d}, 'INSERT', ''), 1"
         everything, rows = f"'{'1' * len(self._columns)}'", "SELECT b.rowid, a.rowid, n.rowid"
         return [
             f"{rows}, iif({differs}, 'UPDATE', ''), {conflict}, {_mask(restores)}, iif({conflict}, {_mask(wanted)}, NULL) "
@@ -188,20 +189,27 @@ class Merge:
             f"{present} a.rowid IS NULL AND b.rowid NOT NULL AND {is_reused}",
             f"SELECT NULL, NULL, n.rowid, '', {chained('OR', ['0', *self._lost_cells('')])}, '', NULL "
             f"{present} a.rowid IS NULL AND (b.rowid IS NULL OR NOT ({is_reused}))",
-            f"SELECT b.rowid, NULL, NULL, 'INSERT', 0, {everything}, NULL FROM b "
+            f"SELECT b.rowid, NULL, NULL, {returned}, {everything}, NULL FROM b "
             f"WHERE {self._may_have_removed_rows:d} AND NOT EXISTS (SELECT 1 FROM a WHERE {joined('a', 'b')}) AND {is_absent}",
         ]
 
-    def _has_returned_rows(self) -> bool:
-        """Tell whether a rebuild has already brought back most of the removed rows, which have no key that would show it."""
+    def _missing_among_returned(self) -> str | None:
+        """If a rebuild has brought back most of the removed rows, which have no key, return a query for the others' rowids."""
         before, now = self.sides["b"], self.sides["n"]
         if self._copy.undone is None or self.sides["a"].created == now.created:
-            return False
+            return None
         common = [each for each in now.columns if not each.generated and _numbered(before, each.number)]
-        values = [", ".join(["1", *[self._value(side, now, each) for each in common]]) for side in "bn"]
-        removed = f"SELECT {values[0]} FROM b WHERE {ROWID} NOT IN (SELECT {ROWID} FROM a)"
-        missing = f"SELECT count(*) FROM ({removed} EXCEPT SELECT {values[1]} FROM n)"
-        return bool(self._query(f"SELECT 1 WHERE 2 * ({missing}) < (SELECT count(*) FROM ({removed} UNION {removed}))"))
+        values = [["1", *[self._value(side, now, each) for each in common]] for side in "bn"]
+        names = ", ".join([f"v{at}" for at in range(len(common) + 1)])
+        removed = f"FROM b WHERE {ROWID} NOT IN (SELECT {ROWID} FROM a)"
+        both = f"SELECT b.rowid, {', '.join(values[0])} {removed} UNION ALL SELECT NULL, {', '.join(values[1])} FROM n"
+        surplus = "count(at) OVER (equal ROWS UNBOUNDED PRECEDING) > count(*) OVER equal - count(at) OVER equal"
+        missing = (
+            f"WITH versions (at, {names}) AS ({both}) SELECT at FROM "
+            f"(SELECT at, {surplus} AS lacks FROM versions WINDOW equal AS (PARTITION BY {names})) WHERE lacks AND at NOT NULL"
+        )
+        has_most = self._query(f"SELECT 1 WHERE 2 * (SELECT count(*) FROM ({missing})) < (SELECT count(*) {removed})")
+        return missing if has_most else None
 
     @property
     def _may_have_removed_rows(self) -> bool:
@@ -327,7 +335,7 @@ class Merge:
             )
             with using(StatementContext(strict=False, storing=True)):
                 rows = [next(iter(self._query(each)), None) for each in queries]
-            yield Decision(str(op) or ("DELETE" if a_at and not b_at else "UPDATE"), *rows)
+            yield Decision(str(op) or ("INSERT" if not n_at else "DELETE" if a_at and not b_at else "UPDATE"), *rows)
 
     def _values(self, mask: str) -> list[str]:
         table = self._copy.table
@@ -353,7 +361,7 @@ class Merge:
 
     def at_stake(self) -> Batches:
         """Yield the present rows that are deleted or in conflict, or, if no commit is undone, changed in any way."""
-        condition = "conflict OR op = 'DELETE'" if self._copy.undone is not None else "n_at NOT NULL"
+        condition = "n_at NOT NULL AND (conflict OR op = 'DELETE')" if self._copy.undone is not None else "n_at NOT NULL"
         return self._batches(f"SELECT {self._stored('n')} FROM {_JOINED} WHERE {condition}")
 
     def build(self, catalog: Catalog) -> None:
@@ -363,7 +371,8 @@ class Merge:
         names = [column.physical for column in self._columns]
         if table.rowid_column is None:
             names, values = [ROWID, *names], [self._hidden_id(), *values]
-        query = f"({', '.join(names)}) SELECT {', '.join(values)} FROM {_JOINED} WHERE op <> 'DELETE' ORDER BY d.rowid"
+        remains = "op <> 'DELETE' AND (n_at NOT NULL OR op = 'INSERT')"
+        query = f"({', '.join(names)}) SELECT {', '.join(values)} FROM {_JOINED} WHERE {remains} ORDER BY d.rowid"
         with as_ddl_errors(self._query, catalog, catalog):
             scratch.make(table.physical, tables.table_items(table, context))
             scratch.fill(table.physical, query, (), self._session.watch)

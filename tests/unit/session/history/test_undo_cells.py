@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -171,6 +172,33 @@ def test_a_dropped_table_must_come_back_first(db: Database) -> None:
     undo = run(db, "CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (1)")
     run(db, "CREATE OR REPLACE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (1)")
     refused(db, undo, 1235, "table d.t has been dropped")
+
+
+def test_a_table_without_a_key_that_was_partly_repaired_loses_no_row_silently(db: Database) -> None:
+    run(db, "CREATE TABLE t (n INT); INSERT INTO t SELECT seq FROM seq_1_to_1000")
+    undo = run(db, "DELETE FROM t")
+    run(db, "INSERT INTO t SELECT seq FROM seq_1_to_1000 WHERE seq <> 500")
+    refused(db, undo, 1020, "undone")
+    run(
+        db,
+        "CREATE TABLE u (n INT); CREATE TABLE v (n INT); INSERT INTO u SELECT seq FROM seq_1_to_1000; INSERT INTO v VALUES (1)",
+    )
+    undo = run(db, "BEGIN; DELETE FROM u; DELETE FROM v; COMMIT")
+    run(db, "INSERT INTO u SELECT seq FROM seq_1_to_1000 WHERE seq <> 500")
+    refused(db, undo, 1020, "in part")
+
+
+@pytest.mark.parametrize(("clause", "expected"), [("SKIP", [1, 1, 2]), ("OVERWRITE", [1, 1, 2, 2])])
+def test_a_truncated_row_that_is_missing_among_restored_ones_is_a_conflict(
+    db: Database, clause: str, expected: list[int]
+) -> None:
+    run(db, "CREATE TABLE t (n INT); INSERT INTO t VALUES (1), (1), (2), (2)")
+    undo = run(db, "TRUNCATE t")
+    run(db, f"{undo}; DELETE FROM t WHERE n = 2 LIMIT 1")
+    refused(db, undo, 1020, "")
+    with suppress(Error):  # with SKIP, nothing is left to restore
+        db.execute(f"{undo} ON CONFLICT {clause}")
+    assert [n for (n,) in rows(db)] == expected
 
 
 def test_rows_that_a_flashback_of_the_table_has_restored_do_not_come_back_twice(db: Database) -> None:
