@@ -8,7 +8,7 @@ from fauna.ir.dialect import Dialect
 from fauna.ir.expressions import BoundSelect
 from fauna.ir.statements import Statement, Update
 from fauna.nodes import replace
-from fauna.plan.parameters import Grouping, ShardStatement, parameters
+from fauna.plan.parameters import ShardStatement, TypedQuery, parameters
 from fauna.plan.searches import LazySearches
 from fauna.shard.searches import Search
 
@@ -31,11 +31,10 @@ class Compiler:
         dialect = self._dialect
         emitted = dialect.statement(statement)
         text, sources, _, tables, is_pure, calls, reads_past, has_own_effects = emitted
-        is_repeatable, grouping = has_pure_calls and not has_own_effects, None
-        if isinstance(statement, BoundSelect) and (statement.aggregate or statement.group_by):
-            grouping = Grouping(statement, tuple(sources))
+        is_repeatable = has_pure_calls and not has_own_effects
+        typed = TypedQuery(statement, sources) if isinstance(statement, BoundSelect) else None
         searches = LazySearches(dialect, statement, emitted) if emitted.references else tuple
-        return ShardStatement(text, parameters(sources), grouping, tables, searches, is_pure, calls, reads_past, is_repeatable)
+        return ShardStatement(text, parameters(sources), typed, tables, searches, is_pure, calls, reads_past, is_repeatable)
 
     def among_rowids(self, update: Update) -> ShardStatement:
         """Compile an UPDATE without its condition, for the rows whose rowids follow its parameters as a JSON list."""

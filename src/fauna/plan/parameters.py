@@ -160,11 +160,16 @@ def _slot_maker(source: Slot) -> BuildOne:
 
 
 @immutable
-class Grouping:
-    """The typed form of a grouping query, from which a cluster's row store writes it for MariaDB.  sources: its parameters."""
+class TypedQuery:
+    """The typed form of a SELECT, from which a cluster's row store writes it for MariaDB.
+
+    sources  its parameters
+    pushed   the row store's texts, once they are written
+    """
 
     select: BoundSelect
     sources: Sequence[ParamSource]
+    pushed: dict[bool, object] = field(default_factory=dict, compare=False)
 
 
 @immutable
@@ -181,7 +186,7 @@ class ShardStatement:
 
     sql: str
     params: Parameters
-    grouping: Grouping | None = None
+    typed: TypedQuery | None = None
     tables: tuple[str, ...] = ()
     searches: Callable[[], tuple[Search, ...]] = field(default=tuple, compare=False)
     is_pure: bool = True

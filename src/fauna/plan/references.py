@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from fauna.catalog.schema import Table
+from fauna.catalog.schema import Column, Table
 from fauna.nodes import immutable
 from fauna.plan.placement import CrossShardKey, RowMove, Spread
 from fauna.shard.searches import Search
@@ -27,6 +27,7 @@ class ParentCheck:
     search    that of `find`; None if the parent table does not exist
     shards    the shards that may hold the parent; None for any
     own_key   the referenced columns, if the parent table is the row's own
+    referenced  the parent's columns
     """
 
     columns: tuple[str, ...]
@@ -37,6 +38,7 @@ class ParentCheck:
     search: Search | None
     shards: Callable[[Sequence[Stored]], Sequence[int] | None]
     own_key: tuple[str, ...] = ()
+    referenced: tuple[Column, ...] = ()
 
     def refers_to_itself(self, row: Mapping[str, Stored]) -> bool:
         return [row.get(name) for name in self.own_key] == [row[name] for name in self.columns]

@@ -25,7 +25,10 @@ from fauna.sqltypes import Stored
 
 @immutable
 class OnOneShard:
+    """A read of one shard.  is_any: every shard would give the same rows."""
+
     shard: int
+    is_any: bool = False
 
 
 @immutable
@@ -70,7 +73,7 @@ def to_read(
         distribution = distribution.apart
     home = _routed(distribution.home, args, supply)
     if home is not None and len(home) <= 1:
-        return OnOneShard(next(iter(home), SINGLE_SHARD))
+        return OnOneShard(next(iter(home), SINGLE_SHARD), not home)
     gathers = [GatherFrom(gather, _shards(gather.route, args, supply, shards)) for gather in distribution.gathers]
     return GatherAndFinish(tuple(gathers), distribution.final, distribution.by_row, distribution.inputs, distribution.merge)
 

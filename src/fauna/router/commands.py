@@ -209,18 +209,20 @@ class RouterCommands(CommandPhase):
             otherwise()
         else:
             self.reply.begin_work()
-            LoopSteps(self.reply.workers.loop, steps, partial(self._after_steps, otherwise)).advance()
+            LoopSteps(
+                self.reply.workers.loop, steps, partial(self._after_steps, otherwise, payload[0] != protocol.COM_QUERY)
+            ).advance()
 
     def _plan(self, route: Route, planned: Then, routed: Statement | None, payload: bytes) -> None:
         self._statements.session.routed = routed
         self._when_ready(route, "", planned)
 
-    def _after_steps(self, otherwise: Callable[[], None], rest: Callable[[], Result | None], blocks: bool) -> None:
+    def _after_steps(self, otherwise: Callable[[], None], binary: bool, rest: Callable[[], Result | None], blocks: bool) -> None:
         def send_result(result: Result | None) -> None:
             if result is None:
                 otherwise()
             else:
-                self._texts.send_result(result)
+                self._texts.send_result(result, binary=binary)
 
         if not blocks:
             self.reply.end_work(lambda: send_result(rest()))

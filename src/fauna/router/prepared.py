@@ -176,14 +176,13 @@ class RouterPrepared:
         if statement is None:
             route = self._local_routes.get(number, LOCAL)
             locally = partial(self._locally, here, payload)
-            if self._statements.direct.is_candidate(route):
-                self._direct(route, payload, partial(self._on_shards.direct, number, payload), locally)
-                return
             to_shard = self._on_shards.routed(number, payload, self._context(route))
-            if to_shard is None:
-                self._when_ready(route, "", locally)
-            else:
+            if to_shard is not None:
                 self._when_ready(to_shard[0], to_shard[1], partial(self._execute_on_shard, number, payload, locally))
+            elif self._statements.direct.is_candidate(route):
+                self._direct(route, payload, partial(self._on_shards.direct, number, payload), locally)
+            else:
+                self._when_ready(route, "", locally)
             return
         self._statements.begin_statement(statement.text)
         prepared = self._prepared[number]

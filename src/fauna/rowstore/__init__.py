@@ -2,7 +2,7 @@
 
 Each table of the cluster is a virtual table of a private SQLite connection. SQLite evaluates every expression of a planned
 statement, so policies, ciphers and functions exist once for both deployments. MariaDB sees only scans with simple conditions,
-simple aggregates, and writes by key. What is not pushed down costs time but never correctness.
+simple queries, and writes by key. What is not pushed down costs time but never correctness.
 
 For      planned statements, temporary tables, and the transaction that they share with passed-through statements.
 Not for  routing, connections or failover (`router`), and DDL.
@@ -20,7 +20,7 @@ Not for  routing, connections or failover (`router`), and DDL.
     row_numbers.py   rowids for tables without an integer key (pure)
     tables.py        the virtual tables
     scans.py         scan planning and the text of scans (pure)
-    aggregates.py    grouping queries that MariaDB computes (pure)
+    pushed_queries.py  queries that MariaDB computes (pure)
     direct_writes.py writes that MariaDB runs as one statement (pure)
     expressions.py   the expressions that may be part of those two (pure)
     layout.py        a table's names, keys and write statements on MariaDB (pure)

@@ -1,15 +1,15 @@
 """Direct writes: an INSERT, UPDATE or DELETE on one shard of several, as a single statement for MariaDB. Pure.
 
 This is an allow-list over plans. The binder has already shown that the statement needs no trigger, no other shard and no key that
-the query node enforces. The engine converts all constants, so the text has only stored values. It runs in strict mode; if MariaDB
-refuses it, the planned statement reports the reason or makes the adjustment.
+the query node enforces, except parents on the same shard. The engine converts all constants, so the text has only stored values.
+It runs in strict mode; if MariaDB refuses it, the planned statement reports the reason or makes the adjustment.
 """
 
 from __future__ import annotations
 
 import math
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fauna.bounded_cache import BoundedCache
@@ -25,11 +25,20 @@ from fauna.plan.parameters import BuildOne, ShardStatement, Supply, value_of
 from fauna.plan.plan import Plan
 from fauna.plan.steps import to_write
 from fauna.plan.writing import DeletePlan, InsertPlan, UpdatePlan
-from fauna.rowstore.expressions import EXACT_KINDS, ExpressionWriter, NotPushable, require
-from fauna.rowstore.layout import Layout
+from fauna.rowstore.expressions import (
+    BINARY_KINDS,
+    EXACT_KINDS,
+    ExpressionWriter,
+    NotPushable,
+    are_alike,
+    fixes_rows,
+    literal_of,
+    require,
+)
+from fauna.rowstore.layout import Layout, row_key_of
 from fauna.rowstore.server import Reply
 from fauna.rowstore.values import Codec
-from fauna.sqltypes import INT64_MAX, INTEGERS, Kind, Stored, scaled_of
+from fauna.sqltypes import INT64_MAX, INTEGERS, Stored, scaled_of
 
 WritePlan = InsertPlan | UpdatePlan | DeletePlan
 _PLANS_MAX: Final = 512
@@ -44,6 +53,8 @@ class Execution(NamedTuple):
     compute     has the engine run a query for one value, with the statement's arguments
     alone       the statement is its own transaction
     found_rows  an UPDATE reports the matched rows as affected
+    checks_parents  foreign keys are enforced
+    row_id      returns a hidden row id, or None if that would have to wait
     """
 
     args: Sequence[Stored]
@@ -52,10 +63,16 @@ class Execution(NamedTuple):
     shards: int
     alone: bool
     found_rows: bool
+    checks_parents: bool
+    row_id: Callable[[], int | None]
 
 
 class DirectWrite(NamedTuple):
-    """A statement for one shard.  insert_id: the value that an INSERT gives its AUTO_INCREMENT column, or 0."""
+    """A statement for one shard.
+
+    insert_id  the value that an INSERT gives its AUTO_INCREMENT column, or 0
+    parents    the tables of its parent rows, each with a query that locks the row, or fails if it is missing
+    """
 
     shard: int
     layout: Layout
@@ -63,6 +80,7 @@ class DirectWrite(NamedTuple):
     updates: bool = False
     found_rows: bool = False
     insert_id: int = 0
+    parents: Sequence[tuple[Table, str]] = ()
 
     def counts(self, reply: Reply) -> Counts:
         """Return the counts in MariaDB's reply.  For UPDATE, `affected` depends on the flags of the connection."""
@@ -78,7 +96,11 @@ class DirectPlan:
     def __init__(self, plan: WritePlan) -> None:
         self.plan = plan
         self.layout = Layout(plan.table, sharded=True)
-        self.is_point = isinstance(plan, InsertPlan) or plan.typed is not None and _fixes_row(plan.table, plan.typed.where)
+        self.is_point = isinstance(plan, InsertPlan) or (
+            plan.typed is not None and fixes_rows({plan.typed.source.alias: plan.table}, conjuncts(plan.typed.where))
+        )
+        checks = plan.parents if isinstance(plan, InsertPlan) else ()
+        self.parents = [(check, Layout(check.parent, sharded=True)) for check in checks if check.parent is not None]
         self._sources: dict[int, BuildOne] = {}  # by the id of a node
         self._queries: dict[int, ShardStatement] = {}
 
@@ -127,8 +149,10 @@ def _is_plain(plan: WritePlan) -> bool:
         return plan.typed is not None and plan.returning is None and not plan.ignore
     if isinstance(plan, UpdatePlan):
         return plan.typed is not None and not (plan.ignore or plan.notes) and _keeps_keys(table, plan.typed.sets)
-    has_lookups = plan.spread_keys or plan.late_keys or plan.parents or plan.policy_check or plan.generated
-    return plan.is_plain and len(plan.rows) == 1 and not (has_lookups or plan.notes or plan.undefaulted or table.row_key)
+    has_lookups = plan.spread_keys or plan.late_keys or plan.policy_check or plan.generated
+    if any(check.parent is None or check.own_key or check.parent.mariadb_only for check in plan.parents):
+        return False
+    return plan.is_plain and len(plan.rows) == 1 and not (has_lookups or plan.notes or plan.undefaulted)
 
 
 def _keeps_keys(table: Table, sets: Sets) -> bool:
@@ -139,20 +163,10 @@ def _keeps_keys(table: Table, sets: Sets) -> bool:
     return not any(column.auto_increment or column.name.lower() in keyed for column, _ in sets)
 
 
-def _fixes_row(table: Table, where: Typed | None) -> bool:
-    """Tell whether the condition equates all columns of a unique key with constants."""
-    fixed = set()
-    for term in conjuncts(where) if where is not None else ():
-        match term:
-            case Op(operation=ops.Comparison("="), args=[ColumnRef(column=Column() as column), Const() | Slot()]):
-                fixed.add(column.name.lower())
-    return any(index.unique and all(part.column.lower() in fixed for part in index.parts) for index in table.indexes)
-
-
 class _Writer(ExpressionWriter):
     """The writer of one execution's text."""
 
-    kinds = ExpressionWriter.kinds | {Kind.BINARY, Kind.VARBINARY}
+    kinds = ExpressionWriter.kinds | BINARY_KINDS
 
     def __init__(self, direct: DirectPlan, execution: Execution) -> None:
         super().__init__()
@@ -181,17 +195,44 @@ class _Writer(ExpressionWriter):
             row = program.values.build(self._execution.args, self._execution.supply)
         else:
             row = [self._value(node) for node in program.nodes]
-        require(len(row) == len(plan.columns) and (place is None or place.positions))
-        values: list[Stored] = [None] * layout.width
+        require(len(row) == len(plan.columns))
+        values: list[Stored] = [None] * len(layout.codecs)
         for column, value in zip(plan.columns, row, strict=True):
             require(value is not None or column.nullable)  # MariaDB might store a default
             values[layout.position(column)] = value
         insert_id = row[plan.auto] if plan.auto >= 0 else 0
         if type(insert_id) is not int or plan.auto >= 0 and insert_id <= 0:
             raise NotPushable
-        shard = place.shard_of([row[position] for position in place.positions]) if place is not None else 0
+        row_id = self._execution.row_id() if layout.stores_rowid else 0
+        if row_id is None:
+            raise NotPushable
+        if layout.stores_rowid:
+            values[layout.width] = row_key_of(row_id)
+        require(place is None or place.positions or row_id)
+        shard = place.shard_of([row[position] for position in place.positions] or [row_id]) if place is not None else 0
         require(not any(map(Codec.has_two_codes, layout.codecs, values, strict=False)))
-        return DirectWrite(shard, layout, layout.insert([layout.row_text(values)]), insert_id=insert_id)
+        parents = [*self._parents(values, shard)] if self._execution.checks_parents else []
+        return DirectWrite(shard, layout, layout.insert([layout.row_text(values)]), insert_id=insert_id, parents=parents)
+
+    def _parents(self, values: Sequence[Stored], shard: int) -> Iterator[tuple[Table, str]]:
+        """Yield `DirectWrite.parents` for a new row.  Any copy of a BROADCAST row will do for a shared lock."""
+        own = self._layout
+        for check, layout in self._direct.parents:
+            places = [own.position(own.table.by_name[name]) for name in check.columns]
+            require(set(places) <= set(own.written))
+            key = [values[at] for at in places]
+            if None in key:
+                continue
+            require(layout.table.placement == "BROADCAST" or tuple(check.shards(key) or ()) == (shard,))
+            tests = []
+            for at, column, value in zip(places, check.referenced, key, strict=True):
+                codec = layout.codecs[layout.position(column)]
+                require(codec.ordered and are_alike(codec, own.codecs[at]) and not (column.secret or layout.zoned))
+                tests.append(f"{codec.name} = {literal_of(value, codec)}")
+            yield (
+                layout.table,
+                f"SELECT ~0 + (COUNT(*) = 0) FROM {layout.name} WHERE {' AND '.join(tests)} LIMIT 1 LOCK IN SHARE MODE",
+            )
 
     # ── operands ──
 

@@ -6,9 +6,10 @@ Numbers are computed as the scaled integers of stored values, so MariaDB's rules
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
+from fauna.catalog.schema import Index, Table
 from fauna.ir import operations as ops
 from fauna.ir.expressions import (
     AggregateOp,
@@ -27,6 +28,7 @@ from fauna.sqltypes import CHARS, DATETIMES, INTEGERS, Kind, Stored
 _KEY_CHARACTERS_MAX: Final = 255
 _SUMMED_DIGITS_MAX: Final = 30  # leaves room for a sum within DECIMAL's 65 digits
 EXACT_KINDS: Final = INTEGERS | {Kind.DECIMAL}
+BINARY_KINDS: Final = frozenset({Kind.BINARY, Kind.VARBINARY})
 _KINDS: Final = EXACT_KINDS | DATETIMES | {Kind.CHAR, Kind.VARCHAR, Kind.ENUM}
 _IN_64_BITS: Final = ("FITTING", "NARROW")
 
@@ -66,15 +68,23 @@ class ExpressionWriter:
 
     # ── operands ──
 
-    def _column(self, node: Typed, collation: str = "", *, looks_up: bool = False) -> _Column:
-        """Return a column that MariaDB compares and sorts as the engine does in this collation.  looks_up: by = or IN."""
+    def _constant(self, node: Typed, codec: Codec | None) -> str:
+        """Return a constant as `literal_of` writes it."""
+        return literal_of(self._value(node), codec)
+
+    def _position(self, node: Typed) -> tuple[Layout, int]:
+        """Return a column's table, and its position there or -1."""
         if not isinstance(node, ColumnRef) or node.source not in self.layouts:
             raise NotPushable
         layout = self.layouts[node.source]
         if node.physical == "_rowid_":
-            at = layout.width if layout.stores_rowid else layout.rowid
-        else:
-            at = next((at for at, each in enumerate(layout.table.columns) if each.physical == node.physical), -1)
+            return layout, layout.width if layout.stores_rowid else layout.rowid
+        return layout, next((at for at, each in enumerate(layout.table.columns) if each.physical == node.physical), -1)
+
+    def _column(self, node: Typed, collation: str = "", *, looks_up: bool = False) -> _Column:
+        """Return a column that MariaDB compares and sorts as the engine does in this collation.  looks_up: by = or IN."""
+        layout, at = self._position(node)
+        assert isinstance(node, ColumnRef)
         codec = layout.codecs[at]
         held, text = codec.column.sql_type, self._name(node.source, codec)
         require(at >= 0 and codec.ordered and held.kind in self.kinds)
@@ -87,12 +97,6 @@ class ExpressionWriter:
             return node.deterministic and bool(node.args) and all(map(self._is_constant, node.args))
         return isinstance(node, (Const, Slot, SessionValue))
 
-    def _integer(self, node: Typed) -> int:
-        value = self._value(node)
-        if not isinstance(value, int):
-            raise NotPushable
-        return value
-
     def _number(self, node: Typed, *, any_width: bool = False) -> str:
         """Return an expression for the scaled integer of an exact number."""
         if isinstance(node, ColumnRef):
@@ -103,7 +107,7 @@ class ExpressionWriter:
         if isinstance(node, Op) and isinstance(node.operation, ops.Case):
             return self._case(node.args)
         if not isinstance(node, Op):
-            return f"({self._integer(node)})"
+            return f"({self._constant(node, None)})"
         match node.operation, [self._number(arg) for arg in node.args]:
             case ops.Same(), [value]:
                 return value
@@ -150,20 +154,50 @@ class ExpressionWriter:
         for arg in args[1:]:
             if isinstance(arg, ColumnRef):
                 other = self._column(arg, collation, looks_up=looks_up)
-                require(_are_alike(codec, other.codec))
+                require(are_alike(codec, other.codec))
                 operands.append(other.text)
             else:
-                require(not isinstance(arg, ValueList) and codec.accepts(value := self._value(arg)))
-                require(not (codec.padded and str(value).endswith(" ")))  # under NOT, the index would take it for equal
-                operands.append(codec.literal(value))
+                require(not isinstance(arg, ValueList))
+                operands.append(self._constant(arg, codec))
         return operands
+
+
+def literal_of(value: Stored, codec: Codec | None) -> str:
+    """Return a value that is compared with a column or, without `codec`, an integer."""
+    if codec is None:
+        require(isinstance(value, int))
+        return str(value)
+    require(codec.accepts(value) and not (codec.padded and str(value).endswith(" ")))  # under NOT, an index takes that for equal
+    return codec.literal(value)
+
+
+def fixes_rows(tables: Mapping[str, Table], terms: Sequence[Typed]) -> bool:
+    """Tell whether equalities with constants, and with the columns so fixed, cover a unique key of each table, by alias."""
+    pairs = [term.args for term in terms if isinstance(term, Op) and _is_equality(term)]
+    fixed: set[tuple[str, str]] = set()
+    for _ in pairs:
+        for one, other in (*pairs, *[pair[::-1] for pair in pairs]):
+            is_known = (
+                (other.source, other.physical) in fixed if isinstance(other, ColumnRef) else isinstance(other, (Const, Slot))
+            )
+            if is_known and isinstance(one, ColumnRef):
+                fixed.add((one.source, one.physical))
+
+    def is_fixed(alias: str, table: Table, index: Index) -> bool:
+        return index.unique and all((alias, table.by_name[part.column.lower()].physical) in fixed for part in index.parts)
+
+    return all(any(is_fixed(alias, table, index) for index in table.indexes) for alias, table in tables.items())
+
+
+def _is_equality(term: Op) -> bool:
+    return isinstance(term.operation, ops.Comparison) and term.operation.operator == "=" and len(term.args) == 2
 
 
 def _is_narrow(codec: Codec) -> bool:
     return not (codec.column.sql_type.wide or codec.column.sql_type.is_big_unsigned)
 
 
-def _are_alike(one: Codec, other: Codec) -> bool:
+def are_alike(one: Codec, other: Codec) -> bool:
     """Tell whether two columns compare on MariaDB as their stored values do."""
     a, b = one.column.sql_type, other.column.sql_type
     if a.kind in INTEGERS and b.kind in INTEGERS:

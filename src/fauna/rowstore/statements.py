@@ -6,7 +6,7 @@ import math
 import re
 import time
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, closing, contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
 from typing import Any, Final, Protocol
 
 import apsw
@@ -17,14 +17,14 @@ from fauna.ddl.mariadb.system_zone import checked_system_zone
 from fauna.errors import SqlError, error, unsupported
 from fauna.execute.row_buffer import buffered
 from fauna.execute.run import UniqueProbes
-from fauna.ir.expressions import BoundSelect, Typed
 from fauna.plan.context import current
-from fauna.plan.parameters import Grouping
-from fauna.rowstore.aggregates import PushedQuery
+from fauna.plan.parameters import ShardStatement
+from fauna.plan.steps import ReadStep
 from fauna.rowstore.engines import Engine
 from fauna.rowstore.expressions import NotPushable
 from fauna.rowstore.fetching import FIRST_PAGE_ROWS, PAGE_ROWS_MAX, Fetcher
 from fauna.rowstore.layout import Key, Layout
+from fauna.rowstore.pushed_queries import pushed_query
 from fauna.rowstore.query_snapshot import QuerySnapshot
 from fauna.rowstore.row_writes import RowWriter
 from fauna.rowstore.scans import ROWID, Argument, Condition, Scan
@@ -47,7 +47,6 @@ from fauna.shard.shard import (
     Rows,
     Written,
 )
-from fauna.shard.sqlite.compile.statements import SqliteDialect
 from fauna.shard.sqlite.connection import Mode
 from fauna.shard.sqlite.errors import translate
 from fauna.sqltypes import UINT64_MAX, MustMove, Row, Stored
@@ -164,6 +163,9 @@ class Transaction(RemoteTransaction):
 
     def also_reading(self, shards: Sequence[int]) -> AbstractContextManager[None]:
         return nullcontext()
+
+    def placed(self, step: ReadStep) -> ReadStep:
+        return step
 
     def end_query(self) -> None:
         pass
@@ -587,53 +589,33 @@ class RemoteStatements:
         with closing(self.lock_query(lookup, params, match=match, inline=inline, shared=True)) as rows:
             return bool(rows.fetch(1))
 
-    def groups(self, grouping: Grouping, params: Params, *, shared: bool = False) -> Rows | None:
-        """Have MariaDB compute a grouping query, from the snapshot or with shared locks. Return None if it cannot."""
-        if self.branch.targets if shared else self._latest:
+    def pushed(self, statement: ShardStatement, params: Params, *, shared: bool = False) -> Rows | None:
+        """Have MariaDB compute a query, from the snapshot or with shared locks. Return None if it cannot."""
+        if statement.typed is None or (self.branch.targets if shared else self._latest):
+            return None
+        query = pushed_query(statement.typed, sharded=self._host.catalog.slots.shards > 1)
+        if query is None or not query.is_grouping and (shared or self.branch.targets):
+            return None
+        first, *others = layouts = query.layouts.values()
+        if any(self._host.table(each.table.id) is not each.table for each in layouts):
             return None
         lock = SHARED_LOCK if shared else ""
         transaction = self._host.continuing(self.branch)
         try:
-            query = PushedQuery(grouping, params, self._layout, self._computed, transaction.numbers)
-            first, *others = query.layouts.values()
-            if transaction.before_scan(lock) != lock or any(map(transaction.new_indexes, query.layouts.values())):
+            text = query.text(params, self.lookup)
+            if transaction.before_scan(lock) != lock or any(map(transaction.new_indexes, layouts)):
                 return None
             if shared and others:  # a search for rows that move between shards follows one table per fetch
                 return None
             for layout in others:
                 transaction.fetch(layout, layout.pinning)
-            return MemoryRows(query.rows(transaction.fetch_for_query(first, query.text + lock)))
+            return MemoryRows(query.rows(transaction.fetch_for_query(first, text + lock), transaction.numbers))
         except NotPushable:
             return None
         except SqlError as problem:
             if problem.errno not in (OVERFLOW, _NOT_LOCKED):  # LOCK TABLES does not cover the query's aliases
                 raise
             return None
-
-    def _computed(self, select: BoundSelect, value_of: Callable[[Typed], Stored]) -> Stored:
-        """Return the value of a constant. One that fails or warns is left to the engine, which may never evaluate it."""
-        emitted = SqliteDialect().statement(select)
-        if emitted.calls:
-            raise NotPushable
-        sql, sources = emitted.sql, emitted.sources
-        params, context = [value_of(each) for each in sources], current()
-        listed, count = len(context.warnings), context.warnings_count
-        try:
-            with suppress(SqlError, EngineError):
-                ((value,),) = self.lookup(sql, params)
-                if context.warnings_count == count:
-                    return value
-            raise NotPushable
-        finally:
-            del context.warnings[listed:]
-            context.warnings_count = count
-
-    def _layout(self, planned: Table) -> Layout:
-        table = self._host.table(planned.id)
-        if table is None or is_reserved(table.schema):
-            raise NotPushable
-        with self._host.engine() as engine:
-            return engine.layout(table)
 
     def lock_query(
         self, statement: Planned, params: Params, *, match: MatchCheck | None = None, inline: bool, shared: bool = False,

@@ -22,6 +22,7 @@ from fauna.shard.shard import REPEATABLE_READ, Isolation, Params
 from fauna.sqltypes import Row, Stored
 
 if TYPE_CHECKING:
+    from fauna.plan.steps import ReadStep
     from fauna.rowstore.engines import Engine, Engines
     from fauna.rowstore.query_snapshot import QuerySnapshot
     from fauna.rowstore.statements import RemoteStatements, Transaction
@@ -71,6 +72,10 @@ class StoreTransaction(Protocol):
 
     def also_reading(self, shards: Sequence[int]) -> AbstractContextManager[None]:
         """Run a consistent read that these shards will run too, before `end_query` and with no write in between."""
+        ...
+
+    def placed(self, step: ReadStep) -> ReadStep:
+        """Return the step by which a query without stored functions reads the present rows in this transaction."""
         ...
 
     def end_query(self) -> None: ...

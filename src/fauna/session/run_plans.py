@@ -151,7 +151,7 @@ def _query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | Non
         return _into(session, plan, rows)
     if plan.sequences or plan.requirements.calls or plan.locking and not session.transactions.explicit:
         return _all_at_once(session, plan, rows, context, args)
-    return _result(session, plan, rows, context, args, sort)
+    return result_of(session, plan, rows, context, args, sort)
 
 
 def _limit_time(session: State) -> None:
@@ -195,7 +195,7 @@ def _past_query(session: State, plan: QueryPlan, statement: ShardStatement, args
         return _into(session, plan, rows)
     if plan.sequences:
         return _all_at_once(session, plan, rows, session.diagnostics.context, args)
-    return _result(session, plan, rows, session.diagnostics.context, args, sort)
+    return result_of(session, plan, rows, session.diagnostics.context, args, sort)
 
 
 def _in_autocommit(session: State, statement: ShardStatement, step: ReadStep, args: Args) -> Rows:
@@ -251,7 +251,7 @@ def _all_at_once(session: State, plan: QueryPlan, rows: Rows, context: Statement
     return Result(plan.columns, iter(listed), warnings=context.warnings_count, status=session.status, ready=True, durable=durable)
 
 
-def _result(
+def result_of(
     session: State, plan: QueryPlan, rows: Rows, context: StatementContext, args: Args, sort: ShortSort | None = None
 ) -> Result:
     session.diagnostics.row_count = -1

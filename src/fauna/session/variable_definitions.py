@@ -375,6 +375,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("plan_all_statements", False, check=_boolean),  # of a cluster: no statement passes through
     Variable("query_node", False, "global", read_only=True),  # this server is a cluster's query node
     Variable("read_buffer_size", 131072, check=_integer(8192, UINT64_MAX)),
+    Variable("single_shard_snapshots", False, check=_boolean),  # of a cluster: a snapshot covers the first shard that is read
     Variable("read_from", "primary", check=_one_of("primary", "replica")),  # of a cluster
     Variable("read_only", False, "global", _boolean),
     Variable("server_id", 1, "global", _integer(1, 4294967295)),

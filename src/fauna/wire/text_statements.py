@@ -90,9 +90,11 @@ class TextStatements:
             if not reply.incoming.idle:
                 reply.end()
 
-    def send_result(self, result: Result) -> None:
-        """Send the result of a write or a commit that has run elsewhere."""
-        self._execution.send_result(result)
+    def send_result(self, result: Result, *, binary: bool) -> None:
+        """Send the result of a statement that has run elsewhere.  binary: in the protocol of prepared statements."""
+        execution = self._execution
+        execution.formats, execution.cursor_for = self._charsets.binary if binary else self._charsets.text, None
+        execution.send_result(result)
 
     def _read_long(self, payload: bytes) -> list[str]:
         """Decode and split a long text. This runs in a worker thread."""

@@ -1,4 +1,4 @@
-"""Direct writes: which statements run as one, and that they are as safe as planned ones."""
+"""Direct reads and writes: which statements run as one, and that they are as safe as planned ones."""
 
 from __future__ import annotations
 
@@ -9,20 +9,20 @@ import pymysql
 import pytest
 
 from fauna.rowstore.shards.redo_log import Batch, RedoLog
-from fauna.session.status.session_counters import DIRECT_WRITES
+from fauna.session.status.session_counters import DIRECT_READS, DIRECT_WRITES
 from tests.extent import extent
-from tests.generators import direct_writes
+from tests.generators import direct_writes, distributed
 from tests.harness.statements import errno
 from tests.router.cluster import sharded_cluster
 from tests.router.failovers import failover
-from tests.router.shards.support import ON, is_settled, on_each, run, until, waits_for_lock
+from tests.router.shards.support import ON, answer, is_settled, on_each, run, until, waits_for_lock
 
 A, B, C = [keys[0] for keys in ON]
 ADD = "UPDATE t SET n = n + 1 WHERE id = {}".format
 
 
-def count(client):
-    return int(run(client, f"SHOW SESSION STATUS LIKE '{DIRECT_WRITES}'")[0][1])
+def count(client, counter=DIRECT_WRITES):
+    return int(run(client, f"SHOW SESSION STATUS LIKE '{counter}'")[0][1])
 
 
 def is_direct(client, first, second):
@@ -77,7 +77,7 @@ def test_only_writes_that_concern_one_shard_are_direct(client):
     )
     expected = {
         "INSERT INTO p (id, email) VALUES ({0}, {0})": False,
-        "INSERT INTO c VALUES ({0}, 1, 0)": False,
+        "INSERT INTO c VALUES ({0}, 1, 0)": True,
         "INSERT INTO a VALUES ({0}0, 0)": False,  # it raises the counter
         "INSERT INTO a VALUES ({0}, 0)": True,
         "INSERT INTO a (n) VALUES ({0})": False,
@@ -98,6 +98,90 @@ def test_only_writes_that_concern_one_shard_are_direct(client):
     run(client, "BEGIN")
     assert is_direct(client, *["UPDATE c SET n = 1 WHERE p = 1 AND id = 1"] * 2)
     assert not is_direct(client, *["UPDATE c SET n = n + 1 WHERE p = 1"] * 2)  # recovery might find other rows
+
+
+def test_a_direct_insert_needs_and_locks_its_parents(shards, client, table, thread):
+    run(
+        client,
+        "CREATE TABLE kind (id INT PRIMARY KEY) BROADCAST",
+        "CREATE TABLE c (t INT, kind INT, other INT, FOREIGN KEY (t) REFERENCES t (id), FOREIGN KEY (kind) REFERENCES kind (id), "
+        "FOREIGN KEY (other) REFERENCES t (id)) PARTITION BY KEY (t)",
+        "INSERT INTO kind VALUES (1)",
+    )
+    insert = "INSERT INTO c VALUES ({}, {}, {})".format
+    assert is_direct(client, insert(A, 1, A), insert(A, 1, A))
+    assert not is_direct(client, insert(A, 1, A), insert(A, 1, B))
+    assert [errno(client, insert(*row)) for row in ((ON[1][1], 1, ON[1][1]), (B, 2, B), (B, 1, ON[1][1]))] == [1452] * 3
+    run(client, "BEGIN")
+    assert is_direct(client, insert(C, 1, C), insert(B, 1, B))
+    with shards.node.connect(database="relay") as other:
+        deleting = thread(answer, other, f"DELETE FROM t WHERE id = {B}")
+        waits_for_lock(shards.shards[1])
+        run(client, "COMMIT")
+        assert deleting.result() == 1451
+    assert run(client, "SELECT COUNT(*) FROM c") == [(6,)]
+
+
+@pytest.mark.parametrize("seed", range(extent(2, 100)))
+def test_direct_reads_agree_with_the_virtual_tables(client, seed):
+    random = Random(seed)
+    for statement in distributed.schema_script(random):
+        answer(client, statement)
+    for number, query in enumerate([distributed.short_query(random) for _ in range(60)]):
+        if number % 10 == 0:  # outside a transaction, a query of one shard would pass through
+            run(client, "BEGIN")
+        where = query.partition(" ORDER BY")[0].partition(" LIMIT")[0]
+        unlisted = query.replace(where, f"{where} {'AND' if 'WHERE' in where else 'WHERE'} @none IS NULL", 1)
+        first, second, expected = [answer(client, each) for each in (query, query, unlisted)]
+        assert first == second, query
+        if " LIMIT" in query and " ORDER BY" not in query:  # any rows will do
+            assert len(first) == len(expected), query
+        else:
+            assert sorted(first, key=repr) == sorted(expected, key=repr), query
+        if " ORDER BY" in query and " LIMIT" in query:
+            assert first == expected, query
+    assert count(client, DIRECT_READS) > 20
+    run(client, f"DROP DATABASE {distributed.DATABASE}")
+
+
+def test_a_direct_read_keeps_the_snapshot_and_locks_as_asked(shards, client, table, thread):
+    read, total = "SELECT n FROM t WHERE id = {}".format, "SELECT SUM(n) FROM t"
+    run(client, "BEGIN", read(A), total, f"{read(A)} FOR UPDATE", "COMMIT", "BEGIN")
+    before = count(client, DIRECT_READS)
+    assert run(client, read(A)) == [(0,)]
+    with shards.node.connect(database="relay") as other:
+        run(other, ADD(B))
+        assert run(client, ADD(C), total) == [(1,)]
+        assert run(client, read(B)) == run(client, f"{read(A)} FOR UPDATE") == [(0,)]
+        assert count(client, DIRECT_READS) == before + 4
+        adding = thread(run, other, ADD(A))
+        waits_for_lock(shards.shards[0])
+        assert errno(client, f"{read(B)} FOR UPDATE") == 1213
+        adding.result()
+    assert values(client) == [1, 1, 0]
+
+
+def test_a_single_shard_snapshot_leaves_the_other_shards_alone(shards, client, table):
+    read = "SELECT n FROM t WHERE id = {}".format
+    run(
+        client,
+        "CREATE TABLE kind (id INT PRIMARY KEY) BROADCAST",
+        "INSERT INTO kind VALUES (1)",
+        "SET single_shard_snapshots = ON",
+    )
+    with shards.shards[0].server.connect() as holder:
+        run(holder, "BEGIN", "SELECT * FROM fauna_cluster.barrier FOR UPDATE")
+        run(client, "SET innodb_lock_wait_timeout = 1")
+        for n in range(2):
+            assert run(client, "BEGIN", read(B), "SELECT id FROM kind") == [(1,)]
+            assert run(client, ADD(B), read(B)) == [(n + 1,)]
+            run(client, "COMMIT")
+    run(client, "SET innodb_lock_wait_timeout = 50")
+    for _ in range(2):
+        run(client, "BEGIN", read(B))
+        assert errno(client, read(C)) == 1213
+        assert run(client, "BEGIN", read(B), read(C)) == [(0,)]  # the retry has a snapshot of all shards
+        run(client, "COMMIT")
 
 
 def test_random_statements_agree_with_planned_ones_and_mariadb(shards):

@@ -24,6 +24,7 @@ _LOCAL: Final = STEERING | {
     "max_allowed_packet", "net_buffer_length", "note_verbosity", "standard_compliant_cte", "mask_secrets", "completion_type",
     "default_storage_engine", "default_tmp_storage_engine", "insert_id", "last_insert_id", "identity", "rand_seed1",
     "rand_seed2", "sql_if_exists", "long_query_time", "slow_query_log", "plan_all_statements", "tx_isolation", "tx_read_only",
+    "single_shard_snapshots",
     # Without unique and foreign key checks, InnoDB loads an empty table in bulk. A failed statement then also undoes the
     # transaction's earlier rows, but the binlog keeps them, so the replicas and the chain would differ from the primary.
     "unique_checks",

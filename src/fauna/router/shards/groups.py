@@ -23,7 +23,7 @@ from fauna.router.backend.discovery import Primary
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.reachability import Reachability
 from fauna.router.backend.settings import NAMES, UTF8MB4
-from fauna.router.loop_bridge import LoopBridge
+from fauna.router.loop_bridge import Call, LoopBridge, LoopSteps
 from fauna.router.metadata.catalog_cache import CatalogCache
 from fauna.router.metadata.catalog_store import CatalogStore
 from fauna.router.metadata.connection import ControlConnection
@@ -32,6 +32,7 @@ from fauna.router.metadata.kills import Kills
 from fauna.router.row_link import Link, Target
 from fauna.rowstore.shards import schema
 from fauna.rowstore.shards.connections import Coordination
+from fauna.rowstore.steps import Steps
 from fauna.rowstore.xa.mode import GENERATION_IF_ON
 from fauna.session.instance.instance import Instance
 from fauna.session.instance.process_list import Sessions
@@ -210,6 +211,12 @@ class ShardGroups:
             link.close()
         else:
             idle.append(link)
+
+    def signal(self) -> Call[Any]:
+        return Call(self.bridge.loop)
+
+    def in_background(self, steps: Steps[None]) -> None:
+        self.bridge.soon(LoopSteps(self.bridge.loop, steps, lambda rest, blocks: rest()).advance)
 
     def create_xa_tables(self) -> None:
         try:

@@ -15,6 +15,7 @@ from fauna.rowstore.direct_writes import DirectWrite
 from fauna.rowstore.engines import Engine
 from fauna.rowstore.fetching import UNPAGED
 from fauna.rowstore.layout import Key, Layout
+from fauna.rowstore.pushed_queries import PushedQuery
 from fauna.rowstore.query_snapshot import Page, QuerySnapshot, estimated_bytes
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.server import COMMIT, TABLE_LOCKS, CannotPeek, Effect, RawRow, Reply, checked
@@ -306,15 +307,17 @@ class Branch(LoggedTransaction):
         self._direct_requests = self.server.requests + 1 if self.has_read_nothing else -1
         self._check_cancelled()
         self._locked.pop(layout.table.id, None)
-        self._has_locks_in.add(layout.table.id)
+        tables = [layout.table, *[table for table, _ in write.parents]]
+        self._has_locks_in.update([table.id for table in tables])
+        texts = [*[query for _, query in write.parents], write.text]
         with self._labelled(self.prefix(layout, strict=True) if self.alone else self.short_prefix(layout)) as prefix:
             effect = Effect.WRITES_AND_COMMITS if guard else Effect.WRITES
-            reply, *ended = yield from self.requesting([prefix + write.text, *ending], effect, check)
-        self.whole.pinned.pin(layout.table)
+            replies = yield from self.requesting([*[prefix + text for text in texts], *ending], effect, check)
+        reply, ended = replies[: len(texts)][-1], replies[len(texts) :]
+        for table in tables:
+            self.whole.pinned.pin(table)
         if reply.error is not None:
-            self._check_cancelled()
-            if reply.error.errno in _NOT_TO_REPEAT or not self.is_open:
-                raise reply.error
+            self._raise_unless_refused(reply.error)
             return None
         counts = write.counts(reply)
         self._note_commit(ending, ended)
@@ -324,6 +327,26 @@ class Branch(LoggedTransaction):
             self.log(layout, [write.text], counts.changed, strict=True)
             self.whole.moves.note(layout.table, self.shard, [write.text])
         return counts
+
+    def reading_directly(self, query: PushedQuery, text: str, lock: str, check: Callable[[], None]) -> Steps[Page | None]:
+        """Run a direct read. Return None if MariaDB has refused it, and the transaction goes on."""
+        layout = next(iter(query.layouts.values()))
+        self._check_cancelled()
+        if lock:
+            self.whole.use(self.shard)
+            self._has_locks_in.add(layout.table.id)
+        with self._labelled(self.prefix(layout)) as prefix:
+            (reply,) = yield from self.requesting([prefix + text + lock], Effect.READS, check)
+        if reply.error is None:
+            return reply.rows
+        self._raise_unless_refused(reply.error)
+        return None
+
+    def _raise_unless_refused(self, problem: SqlError) -> None:
+        """Raise the error of a direct statement, unless the planned statement can run next and explain it."""
+        self._check_cancelled()
+        if problem.errno in _NOT_TO_REPEAT or not self.is_open:
+            raise problem
 
     @property
     def has_read_nothing(self) -> bool:

@@ -21,7 +21,7 @@ from fauna.rowstore.server import (
     together,
     without_new_transaction,
 )
-from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
+from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT, SharedBarriers
 from fauna.rowstore.shards.counters import Counters
 from fauna.rowstore.shards.deadlocks import WaitGraph
 from fauna.rowstore.shards.node import Shards
@@ -40,6 +40,7 @@ class Coordination:
     def __init__(self, shards: Shards) -> None:
         self.shards = shards
         self.recovery = Recovery(shards)
+        self.barriers = SharedBarriers(shards)
         self.counters = Counters(shards)
         self.waits = WaitGraph(shards)
         self.xa = self.recovery.xa = XaHolder(shards, self.recovery)
@@ -51,12 +52,14 @@ class ShardConnections(RowStore):
 
     own_aborts  the number of transactions that the query node has rolled back in the middle of a statement
     barred      the shards whose barrier the running query holds
+    needs_all_shards  the next snapshot must cover all shards, because the last one had too few
     """
 
     def __init__(self, connect: Callable[[int], ShardServer], engines: Engines, session: SessionView, node: Coordination) -> None:
         self.node = node
         self.own_aborts = 0
         self.barred: frozenset[int] = frozenset()
+        self.needs_all_shards = False
         self._connect = connect
         self._servers = {0: connect(0)}
         self._ordinary: dict[int, ShardServer] = {}  # the session's connections, during an XA transaction

@@ -127,6 +127,15 @@ class Counters:
         with self._shards.admin_connection(0) as server:
             ask(server, statement, effect=Effect.WRITES)
 
+    def ready_row_id(self) -> int | None:
+        """Do what `row_id` does, or return None if that would wait."""
+        if not self._row_ids_lock.acquire(blocking=False):
+            return None
+        try:
+            return next(self._row_ids, None)
+        finally:
+            self._row_ids_lock.release()
+
     def row_id(self) -> int:
         """Return a hidden row id that no other row has. The ids of one query node rise."""
         with self._row_ids_lock:

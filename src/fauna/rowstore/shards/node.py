@@ -2,10 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import AbstractContextManager
-from typing import Protocol
+from typing import Any, Protocol
 
 from fauna.rowstore.server import ShardServer
+from fauna.rowstore.steps import Request, Steps
+
+
+class Signal(Request, Protocol):
+    """A request that other steps answer, on the event loop."""
+
+    def end(self, outcome: Callable[[], Any]) -> None: ...
+    def result(self) -> Any: ...
 
 
 class Shards(Protocol):
@@ -27,6 +36,12 @@ class Shards(Protocol):
 
     def dedicated(self, shard: int) -> ShardServer:
         """Return a connection like those of `admin_connection`, which the caller must close."""
+        ...
+
+    def signal(self) -> Signal: ...
+
+    def in_background(self, steps: Steps[None]) -> None:
+        """Run steps on the event loop. They must neither block nor raise. This does not block."""
         ...
 
     def create_xa_tables(self) -> None: ...

@@ -12,6 +12,7 @@ from typing import Final
 from fauna.catalog.schema import Column, Table
 from fauna.errors import SqlError, error
 from fauna.execute.run import Counts, Probe, UniqueProbes
+from fauna.plan.steps import OnOneShard, ReadStep
 from fauna.rowstore.direct_writes import DirectWrite
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.shards import barrier
@@ -33,7 +34,7 @@ from fauna.sqltypes import MustMove, Stored, Ticket
 from fauna.ticket import done_ticket
 
 _UNCHECKED_MAX: Final = 4096
-_READING_CONSISTENTLY: Final = (Isolation.READ_COMMITTED, Isolation.REPEATABLE_READ)
+READING_CONSISTENTLY: Final = (Isolation.READ_COMMITTED, Isolation.REPEATABLE_READ)
 _Lookup = tuple[str, tuple[Stored, ...]]
 
 
@@ -69,6 +70,7 @@ class ShardedTransaction:
         self._savepoints: list[str | None] = []
         self._targets: Collection[str] = ()
         self._snapshot: Collection[int] | None = None
+        self._read_first: Sequence[int] = ()  # the first shard that a query has named
         self._slots_version = 0  # of the snapshot
         self._catalog_before = store.catalog  # the latest one before the snapshot
         self._used: dict[int, int] = {}  # the shards that it has read with locks or written, and their generations before that
@@ -161,24 +163,67 @@ class ShardedTransaction:
             if self.alone:
                 raise NoSuchObject("rows have moved to other shards")
             raise self.abort(error("ROLLED_BACK_ON_SHARDS", "rows have moved to other shards since its snapshot"))
-        if shard not in (self._snapshot or ()):
-            self._branch(shard).control("DO 0")  # if it is still down, its error says so
-            raise self.abort(error("SNAPSHOT_LACKS_SHARD", shard))
+        if shard in (self._snapshot or ()):
+            return
+        if self.expected is not None and not self.alone:
+            self.store.needs_all_shards = True
+            raise self.abort(error("ROLLED_BACK_ON_SHARDS", "it read a second shard, with single_shard_snapshots on"))
+        self._branch(shard).control("DO 0")  # if it is still down, its error says so
+        raise self.abort(error("SNAPSHOT_LACKS_SHARD", shard))
+
+    def placed(self, step: ReadStep) -> ReadStep:
+        """Read copies on a shard that is in use anyway, and choose the shards of the snapshot that the query may open."""
+        if not isinstance(step, OnOneShard) or self.alone:
+            return step
+        if step.is_any:
+            homes = [each for each in (*self._read_first, *self._used) if self._snapshot is None or each in self._snapshot]
+            if not homes:
+                return step
+            step = OnOneShard(homes[0])
+        self._read_first = self._read_first or (step.shard,)
+        if self._snapshot is None and self.store.settings["single_shard_snapshots"] and not self.store.needs_all_shards:
+            self.expected = (step.shard,) if set(self._used) <= {step.shard} else None
+        return step
+
+    def covering(self, shards: Sequence[int], tables: Sequence[Table]) -> Steps[bool]:
+        """Open the snapshot for a query, and tell whether these shards can answer it with any of their indexes."""
+        if self.isolation is not Isolation.REPEATABLE_READ:
+            return True
+        if self._snapshot is None:
+            yield from self._opening_snapshot(shards[0])
+        if self._slots_version != self.store.planned_catalog.slots.version or not set(shards) <= set(self._snapshot or ()):
+            return False
+        return all(self.indexes_before_snapshot(table) is None for table in tables)
 
     def open_snapshot(self, inline: bool = False, needed: int | None = None) -> None:
+        if self._snapshot is None and self.isolation is Isolation.REPEATABLE_READ:
+            self._complete(self._opening_snapshot(needed))
+
+    def _opening_snapshot(self, needed: int | None) -> Steps[None]:
         """Take the snapshots of all shards at one moment, because a later one could show half of another transaction."""
-        if self._snapshot is not None or self.isolation is not Isolation.REPEATABLE_READ:
-            return
         self._slots_version, self._catalog_before = self.store.planned_catalog.slots.version, self.store.catalog
+        self.store.needs_all_shards &= self.alone
         shards = self.shards_to_read(self.expected, needed)
         if len(shards) > 1 or needed is None:
             branches = [self._branch(shard) for shard in shards]
+
+            def opening() -> Steps[bool]:
+                yield from all_of([each.controlling(f"SELECT id FROM {BARRIER} LIMIT 1") for each in branches])
+                return True
+
+            def if_connected() -> Steps[bool]:
+                return all(each.server.thread for each in branches) and (yield from opening())
+
             # Getting a connection may take long, which it must not under the barrier.
-            self._complete(all_of([each.controlling("DO 0") for each in branches if not each.begun]))
+            yield from all_of([each.controlling("DO 0") for each in branches if not each.server.thread])
             try:
-                with self.barrier(shards):
-                    self._complete(all_of([each.controlling(f"SELECT id FROM {BARRIER} LIMIT 1") for each in branches]))
+                if self.store.barred or not (yield from self.node.barriers.sharing(shards, if_connected)):
+                    yield MAY_BLOCK
+                    self._complete(all_of([each.controlling("DO 0") for each in branches if not each.begun]))
+                    with self.barrier(shards):
+                        self._complete(opening())
             except SqlError as problem:  # some shards may have their snapshot, and would keep it
+                yield MAY_BLOCK
                 raise self.abort(problem) from None
         self._snapshot = shards
 
@@ -296,14 +341,14 @@ class ShardedTransaction:
                 yield MAY_BLOCK
                 self.must_fit()
         elif counts is None or branch.has_committed:
-            yield from self._ending("ROLLBACK" if counts is None else "COMMIT")
+            yield from self.ending("ROLLBACK" if counts is None else "COMMIT")
         else:
             yield from self.committing()
         return counts
 
     def _guard(self, branch: Branch) -> str:
         """Return the query that can replace `_validating` in the request that commits this branch, or "" if there is none."""
-        if self.isolation not in _READING_CONSISTENTLY or [*self._used] != [branch.shard] or not branch.has_read_nothing:
+        if self.isolation not in READING_CONSISTENTLY or [*self._used] != [branch.shard] or not branch.has_read_nothing:
             return ""
         version = self.node.shards.version  # no newer than the catalog that `may_commit` sees
         is_plain = self.pinned.may_commit() and not self.store.holds_table_locks
@@ -419,7 +464,7 @@ class ShardedTransaction:
                 yield from self._validating()
                 if writers:
                     yield from writers[0].committing()
-            yield from self._ending("COMMIT")
+            yield from self.ending("COMMIT")
         except Exception:
             yield MAY_BLOCK
             self.rollback()
@@ -465,7 +510,8 @@ class ShardedTransaction:
     def _rolling_back(self) -> Steps[object]:
         return all_of([branch.rolling_back() for branch in self._branches.values() if branch.begun])
 
-    def _ending(self, statement: str) -> Steps[None]:
+    def ending(self, statement: str) -> Steps[None]:
+        """Roll back the branches that are open, and end the temporary tables' transaction with this statement."""
         self._ended = True
         yield from self._rolling_back()
         if self.store.local is not None:

@@ -14,7 +14,7 @@ from fauna.execute.bulk_insert import BulkRows
 from fauna.execute.executor import FOR_VALUE, Executor, Locking
 from fauna.execute.row_buffer import buffered
 from fauna.execute.run import Args, Counts, Run
-from fauna.plan.parameters import Grouping, ShardStatement
+from fauna.plan.parameters import ShardStatement
 from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan, has_lax_sources
 from fauna.rowstore.store import RowStore, StoreTransaction
@@ -97,7 +97,6 @@ class RemoteRows:
     def _read(
         self, transaction: StoreTransaction | None, step: ReadStep, statement: ShardStatement, args: Args,
     ) -> Rows:  # fmt: skip
-        groupings = _groupings(step, statement)
         expected: dict[tuple[str, tuple[Stored, ...]], set[int]] = {}
 
         def expect(shard: int, sql: str, params: Params) -> None:
@@ -109,8 +108,8 @@ class RemoteRows:
             reader, later = reading.reader(shard), expected.get((sql, tuple(params)), set()) if expected else set()
             later.discard(shard)
             with reading.also_reading(sorted(later)):
-                groups = reader.groups(groupings[sql], params) if sql in groupings else None
-                return groups if groups is not None else reader.query(part, params, inline=False)
+                rows = reader.pushed(part, params)
+                return rows if rows is not None else reader.query(part, params, inline=False)
 
         def run() -> Rows:
             try:
@@ -119,6 +118,8 @@ class RemoteRows:
             finally:
                 reading.end_query()
 
+        if transaction is not None and not (statement.calls or statement.reads_past):
+            step = transaction.placed(step)
         shards = None if statement.calls else _shards_of(step)
         with self._store.reading(transaction, shards, self._query_level) as reading:
             if not self._store.holds_table_locks:
@@ -155,11 +156,10 @@ class RemoteRows:
         if locking.inline:
             raise MustMove
         remote = cast(StoreTransaction, transaction)
-        groupings = _groupings(step, statement) if locking is FOR_VALUE else {}
 
         def read(shard: int, part: ShardStatement, params: Params) -> Rows:
-            writer, sql = remote.writer(shard), part.sql
-            if sql in groupings and (groups := writer.groups(groupings[sql], params, shared=True)) is not None:
+            writer = remote.writer(shard)
+            if locking is FOR_VALUE and (groups := writer.pushed(part, params, shared=True)) is not None:
                 return groups
             return writer.lock_query(part, params, match=locking.match, inline=False, shared=locking.shared)
 
@@ -268,11 +268,6 @@ def _names_sources(plan: InsertPlan | ChangePlan) -> bool:
     if isinstance(plan, UpdatePlan) and len(plan.statement.tables) > 1:
         return True
     return isinstance(plan, InsertPlan) or plan.requirements.calls or isinstance(plan, RowwiseUpdatePlan) and plan.reads_others
-
-
-def _groupings(step: ReadStep, statement: ShardStatement) -> dict[str, Grouping]:
-    statements = [statement] if isinstance(step, OnOneShard) else [each.gather.statement for each in step.gathers]
-    return {each.sql: each.grouping for each in statements if each.grouping is not None}
 
 
 def _searching(transaction: StoreTransaction, step: ReadStep) -> AbstractContextManager[None]:

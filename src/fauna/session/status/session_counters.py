@@ -31,6 +31,7 @@ OFFLOADED: Final = "Fauna_reader_thread_selects"
 RELAYED: Final = "Fauna_relay_thread_statements"
 """The counter of statements that a query node's relay threads have forwarded; it lags by up to a second."""
 PASSED: Final = "Fauna_passed_through_statements"
+DIRECT_READS: Final = "Fauna_direct_reads"
 DIRECT_WRITES: Final = "Fauna_direct_writes"
 ASKED: Final = "texts that were sent"
 _PREPARED_OFFLOADED: Final = "of these prepared"
@@ -206,6 +207,7 @@ _OF_SERVER: Final = (
     "Innodb_row_lock_waits",
     RELAYED,
     PASSED,
+    DIRECT_READS,
     DIRECT_WRITES,
 )
 _OF_STATS: Final = (

@@ -133,6 +133,8 @@ class _Planner:
         if is_distinct_texts(query) and first_row == 0 and not self._context.remote:
             short = self._context.compiler.statement(without_groups(phases))
         self.merge = merge_of(short, phases)
+        if self.merge is not None and finish.order_by:  # SQLite's sort is not stable, unlike the merge's
+            finish = replace(finish, order_by=(*finish.order_by, OrderKey(rowid_of(GATHERED))))
         return self._context.compiler.statement(replace(finish, source=GatheredSource(table, GATHERED))), False
 
     def _in_scratch(self, query: BoundQuery) -> ShardStatement:

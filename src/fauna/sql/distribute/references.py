@@ -66,7 +66,8 @@ def _parent_check(compiler: Compiler, catalog: Catalog, table: Table, key: Forei
     lookup = ReadEqual(parent, tuple(columns), sources)
     find, (search,) = compiler.row_statement(lookup), compiler.lookup_searches(lookup)
     own_key = tuple([column.name.lower() for column in columns]) if parent is table else ()
-    return ParentCheck(names, text, parent, parent.physical, find, search, _shards(catalog, parent, columns), own_key)
+    shards = _shards(catalog, parent, columns)
+    return ParentCheck(names, text, parent, parent.physical, find, search, shards, own_key, tuple(columns))
 
 
 def children_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[ChildAction, ...]:

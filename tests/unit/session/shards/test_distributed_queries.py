@@ -16,6 +16,7 @@ import pytest
 from fauna.catalog.schema import Table
 from fauna.catalog.shard_slots import comparison_class, slot_function
 from fauna.errors import SqlError
+from fauna.execute import gathering
 from fauna.execute.merging import merged
 from fauna.session import embedded_shards
 from fauna.session.client_info import ClientInfo
@@ -137,6 +138,7 @@ def test_a_merge_in_memory_gives_the_rows_of_the_scratch_database(
         return merged(*arguments)
 
     monkeypatch.setattr(embedded_shards, "merged", merged_or_not)
+    monkeypatch.setattr(gathering, "_run_all", lambda workers, tasks: [task() for task in tasks])  # ties come in shard order
     with closing(opened(tmp_path / "data", 4)) as instance, closing(connect(instance)) as session:
         for statement in schema_script(random):
             with suppress(SqlError):  # a shard key cannot be NULL
