@@ -8,6 +8,8 @@ Parts:
   binlog     the two of them that write, beside a MariaDB with a synced binlog
   embedded   embedded point SELECT and INSERT against raw SQLite; a transaction on two shards against one on a single shard
   chain      commits with and without the chain
+  shards     sysbench on four embedded shards, and on clusters of one and two shards
+  scaling    the work per transaction on clusters of 1, 2, 4 and 8 shards
   many_rows  multi-row INSERT, LOAD DATA, restoring a dump and adding an index, at each table size
   scans      a full scan sent to a client, and a sort, at each table size
   applications  workloads in the shape of TPC-C, TPC-H and an ORM; see `python -m bench.applications --help`

@@ -16,7 +16,7 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
 import bench  # noqa: E402
-from bench import embedded, frames, many_rows, page, processes, sysbench  # noqa: E402
+from bench import embedded, frames, many_rows, page, processes, scaling, sharding, sysbench  # noqa: E402
 from bench.applications import __main__ as applications  # noqa: E402
 from bench.figures import BINLOG_OPTIONS, CHAIN, MARIADB, SYSBENCH, WITH_BINLOG, Figure, growth, table  # noqa: E402
 from tests.harness import NotAvailable, Server, faunadb, mariadb  # noqa: E402
@@ -77,6 +77,20 @@ def _chain(plan: Plan) -> list[Figure]:
     return [_told(Figure(CHAIN, rows, "none", rounds=rounds))]
 
 
+def _shards(plan: Plan) -> list[Figure]:
+    return list(
+        map(_told, sharding.measure(sysbench.Workload(size=min(SMALL_ROWS, *plan.sizes), time_s=plan.seconds), plan.rounds))
+    )
+
+
+def _scaling(plan: Plan) -> list[Figure]:
+    """Measure the work by the number of shards, which has a table and a chart of its own."""
+    if not plan.is_quick:
+        results = scaling.measure()
+        page.write_scaling(scaling.table(results), scaling.chart(results))
+    return []
+
+
 def _many_rows(measure: Callable[[dict[int, tuple[Server, Server]], int], Iterator[Figure]], plan: Plan) -> list[Figure]:
     with contextlib.ExitStack() as open_:
         servers = {rows: (open_.enter_context(_mariadb(rows)), open_.enter_context(faunadb.start())) for rows in plan.sizes}
@@ -93,6 +107,7 @@ PARTS: dict[str, Callable[[Plan], list[Figure]]] = {
     "sysbench": partial(_sysbench, MARIADB, (), SYSBENCH),
     "binlog": partial(_sysbench, WITH_BINLOG, BINLOG_OPTIONS, ("read_write", "write_only")),
     "embedded": _embedded, "frames": _frames, "processes": _processes, "chain": _chain, "applications": _applications,
+    "shards": _shards, "scaling": _scaling,
     "many_rows": partial(_many_rows, many_rows.writing), "scans": partial(_many_rows, many_rows.reading),
 }  # fmt: skip
 

@@ -100,17 +100,19 @@ def _kind_of_packet(frame: FrameType) -> str:
     return _kind(data[5:].decode("latin-1")) if data[4] == 3 else "other commands"
 
 
+_SIZE = tpcc.Size(items=200, customers=30, names=10)
+
+
 def _load(run: Callable[[str], Any], cursor: Any) -> None:
-    tpcc.ITEMS, tpcc.CUSTOMERS, tpcc.NAMES = 200, 30, 10  # type: ignore[misc]
     for sql in ("CREATE DATABASE calls", "USE calls", *statements("tpcc_schema.sql").values()):
         run(sql)
-    for table, rows in tpcc._tables():
+    for table, rows in tpcc.tables(_SIZE):
         cursor.executemany(f"INSERT INTO {table} VALUES ({', '.join(['%s'] * len(rows[0]))})", rows)
 
 
 def _transactions(run: Callable[[str], Any]) -> None:
     for number, kind in enumerate(tpcc._DECK * 2):
-        tpcc._commit(run, kind, number)
+        tpcc._commit(run, kind, number, _SIZE)
 
 
 def _client(port: int, password: str) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import statistics
 from dataclasses import asdict, dataclass, field
+from itertools import chain
 from typing import Any, Final
 
 MARIADB: Final = "MariaDB"
@@ -18,6 +19,12 @@ FOUR_INSERTS: Final = "INSERT from four processes"
 FOUR_TRANSFERS: Final = "BEGIN, UPDATE, INSERT, COMMIT from four processes"
 TWO_SHARDS: Final = "a transaction on two shards"
 CHAIN: Final = "write_only with the chain"
+ON_SHARDS: Final = [
+    (f"read_only, {where}", f"write_only, {where}")
+    for where in ("4 embedded shards", "cluster of 1 shard", "cluster of 2 shards")
+]
+MANY_WRITERS: Final = "write_only, cluster of 1 shard, 64 clients"
+REPLICATED: Final = "three replicated MariaDB servers"
 LOAD: Final = "load"
 LOAD_DATA: Final = "LOAD DATA"
 RESTORE: Final = "restore of a dump"
@@ -29,6 +36,8 @@ ADD_INDEX: Final = "ADD INDEX on text"
 TARGETS: Final = {
     **dict(zip(SYSBENCH, ("speed ≥ 1.3", "speed ≥ 1", "speed ≥ 0.8", "speed ≥ 0.7"), strict=True)),
     POINT: "speed ≥ 0.6", INSERT: "speed ≥ 0.7", FRAME: "time ≤ 1", TWO_SHARDS: "time ≤ 2.5", CHAIN: "speed ≥ 0.9",
+    **{name: f"speed ≥ {ratio}" for name, ratio in zip(chain(*ON_SHARDS), (0.5, 0.45, 0.5, 0.12, 0.2, 0.04), strict=True)},
+    MANY_WRITERS: "speed ≥ 2",
     FOUR_INSERTS: "speed ≥ 1", FOUR_TRANSFERS: "speed ≥ 1",
     LOAD: "time ≤ 2", LOAD_DATA: "time ≤ 2", RESTORE: "time ≤ 2", SCAN: "time ≤ 1.5", ORDERED: "time ≤ 1.2",
     ADD_INDEX: "time ≤ 2",

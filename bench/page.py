@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import platform
+import re
 import time
 from pathlib import Path
 from typing import Final
@@ -48,6 +49,8 @@ Measured {days} on {machine}.
 - **ADD INDEX** runs on the only connection. Beside other connections it is built online, at a
   [higher cost](decisions/0023-online-ddl.md#cost).
 - **Two shards**: one transaction runs two UPDATEs by key. The rows are on two shards, and for the baseline on one.
+- **Clusters** have their defaults: three data nodes for each shard, history, and TLS between the nodes. All run on one machine,
+  and their CPU time counts. The replicated servers wait for a replica with `sync_relay_log=1`, for the same guarantee.
 - **The chain**: sysbench's `write_only` runs on two FaunaDB servers. The baseline server has `--chain off`.
 - **MariaDB with a synced binlog** has `log_bin` and `sync_binlog=1`. It keeps a durable history of its changes, as FaunaDB always
   does. No connection uses TLS.
@@ -83,6 +86,13 @@ def write(figures: list[Figure]) -> None:
         + heading
         + written
     )
+
+
+def write_scaling(table: str, chart: str) -> None:
+    """Replace the table and the chart of the section on scaling."""
+    before, heading, rest = PAGE.read_text().partition("\n## Scaling\n")
+    PAGE.write_text(before + heading + re.sub(r"(?m)(^\|.*\n)+", lambda _: f"{table}\n", rest, count=1))
+    (PAGE.parent / "images" / "scaling.svg").write_text(chart)
 
 
 def write_applications(lines: list[str]) -> None:

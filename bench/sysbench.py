@@ -100,6 +100,13 @@ def transactions_s(login: Sequence[str], work: Workload, test: str, threads: int
     return _parse("", test, threads, 0.0, done.stdout).transactions_s
 
 
+def run_times(login: Sequence[str], work: Workload, test: str, threads: int, options: Sequence[str], count: int) -> None:
+    """Run so many transactions."""
+    done = _run(login, test, DATABASE, threads, 0, "run", f"--events={count}", *options, *_tables(work))
+    if done.returncode:
+        raise RuntimeError(f"{test} failed:\n{_complaint(done)}")
+
+
 def _tables(work: Workload) -> list[str]:
     return [f"--tables={work.tables}", f"--table-size={work.size}", "--rand-type=uniform"]
 

@@ -59,9 +59,12 @@ def load(servers: Iterable[Server], database: str, tables: Iterable[tuple[str, l
         cpu_at_rest_ns(server, 1.5)
 
 
-def fill(cursor: Any, database: str, tables: Iterable[tuple[str, list[tuple[Any, ...]]]]) -> None:
+def fill(
+    cursor: Any, database: str, tables: Iterable[tuple[str, list[tuple[Any, ...]]]], placed: Callable[[str], str] = str
+) -> None:
+    """Create and fill the tables.  placed: adds a placement to each CREATE TABLE."""
     for sql in statements(f"{database}_schema.sql").values():
-        cursor.execute(sql)
+        cursor.execute(placed(sql))
     for table, rows in tables:
         cursor.executemany(f"INSERT INTO {table} VALUES ({', '.join(['%s'] * len(rows[0]))})", rows)
         cursor.execute(f"ANALYZE TABLE {table}")

@@ -11,7 +11,7 @@ from contextlib import ExitStack, closing
 from functools import partial
 from itertools import product
 from random import Random
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import pymysql
 
@@ -20,31 +20,38 @@ from bench.processor import cpu_ns
 from fauna.client import dbapi
 from tests.harness import Server
 
-WAREHOUSES: Final = 2
+
+class Size(NamedTuple):
+    """The size of the database.  Each district has so many `customers`, who share so many `names`."""
+
+    warehouses: int = 2
+    items: int = 20_000
+    customers: int = 600
+    names: int = 200
+
+
+USUAL: Final = Size()
 DISTRICTS: Final = range(1, 11)
-ITEMS: Final = 20_000
-CUSTOMERS: Final = 600  # in each district
-NAMES: Final = 200
 TRANSACTIONS: Final = 400  # in each round, by all clients together
 _TIME: Final = "2026-03-04 05:06:07"
 _DEADLOCK: Final = 1213
 _ATTEMPTS_MAX: Final = 100
 
 
-def _tables() -> Iterator[tuple[str, list[tuple[Any, ...]]]]:
+def tables(size: Size = USUAL) -> Iterator[tuple[str, list[tuple[Any, ...]]]]:
     dice = Random(1)
 
     def text(length: int) -> str:
         return dice.randbytes(length // 2).hex()
 
-    warehouses, items, address = range(1, WAREHOUSES + 1), range(1, ITEMS + 1), (text(16), text(16), "AB", "123411111")
-    keys = list(product(warehouses, DISTRICTS, range(1, CUSTOMERS + 1)))  # of the customers, and of one order for each
-    delivered = {key: _TIME for key in keys if key[2] <= CUSTOMERS // 2}
+    warehouses, items, address = range(1, size.warehouses + 1), range(1, size.items + 1), (text(16), text(16), "AB", "123411111")
+    keys = list(product(warehouses, DISTRICTS, range(1, size.customers + 1)))  # of the customers, and of one order for each
+    delivered = {key: _TIME for key in keys if key[2] <= size.customers // 2}
     yield "item", [(item, text(20), dice.randint(100, 9999) / 100, text(40)) for item in items]
     yield "warehouse", [(warehouse, text(8), *address, 0.1, 300_000) for warehouse in warehouses]
-    yield "district", [(*key, text(8), *address, 0.1, 30_000, CUSTOMERS + 1) for key in product(warehouses, DISTRICTS)]
+    yield "district", [(*key, text(8), *address, 0.1, 30_000, size.customers + 1) for key in product(warehouses, DISTRICTS)]
     yield "stock", [(*key, dice.randint(10, 100), *map(text, [24] * 10), 0, 0, text(40)) for key in product(warehouses, items)]
-    people = [(*key, text(12), f"NAME{key[2] % NAMES}", *address, _TIME, "GC" if key[2] % 10 else "BC") for key in keys]
+    people = [(*key, text(12), f"NAME{key[2] % size.names}", *address, _TIME, "GC" if key[2] % 10 else "BC") for key in keys]
     yield "customer", [(*person, 0.05, -10, 10, 1, 0, text(400)) for person in people]
     yield "history", [(*key, *key[:2], _TIME, 10, text(20)) for key in keys]
     yield "orders", [(*key, key[2], _TIME, 1 if key in delivered else None, 10) for key in keys]
@@ -56,16 +63,17 @@ def _tables() -> Iterator[tuple[str, list[tuple[Any, ...]]]]:
 class Transaction:
     """One transaction of a client in a random district."""
 
-    def __init__(self, run: Query, dice: Random) -> None:
+    def __init__(self, run: Query, dice: Random, size: Size) -> None:
         self.run = run
+        self.size = size
         self.dice = dice
-        self.warehouse = dice.randint(1, WAREHOUSES)
+        self.warehouse = dice.randint(1, self.size.warehouses)
         self.district = dice.choice(DISTRICTS)
 
     def new_order(self) -> None:
         run, place = self.run, f"{self.warehouse}, {self.district}"
-        customer = self._skewed(255, CUSTOMERS)
-        items = sorted({self._skewed(2047, ITEMS) for _ in range(self.dice.randint(5, 15))})
+        customer = self._skewed(255, self.size.customers)
+        items = sorted({self._skewed(2047, self.size.items) for _ in range(self.dice.randint(5, 15))})
         key = f"{self._here('c')} AND c_id = {customer}"
         run(f"SELECT c_discount, c_last, c_credit, w_tax FROM customer, warehouse WHERE w_id = c_w_id AND {key}")
         ((order, _),) = run(f"SELECT d_next_o_id, d_tax FROM district WHERE {self._here('d')} FOR UPDATE")
@@ -133,8 +141,8 @@ class Transaction:
 
     def _customer(self) -> int:
         if self.dice.random() > 0.6:
-            return self._skewed(255, CUSTOMERS)
-        name = f"NAME{self.dice.randrange(NAMES)}"
+            return self._skewed(255, self.size.customers)
+        name = f"NAME{self.dice.randrange(self.size.names)}"
         rows = self.run(f"SELECT c_id FROM customer WHERE {self._here('c')} AND c_last = '{name}' ORDER BY c_first")
         return rows[len(rows) // 2][0]
 
@@ -142,12 +150,12 @@ class Transaction:
 _DECK: Final = [*["new_order", "payment"] * 11, "order_status", "delivery", "stock_level"]
 
 
-def _commit(run: Query, kind: str, seed: float) -> int:
+def _commit(run: Query, kind: str, seed: float, size: Size) -> int:
     """Run a transaction until it commits, and return the number of retries."""
     for retries in range(_ATTEMPTS_MAX):
         try:
             run("BEGIN")
-            getattr(Transaction(run, Random(seed)), kind)()
+            getattr(Transaction(run, Random(seed), size), kind)()
             run("COMMIT")
             return retries
         except (pymysql.OperationalError, dbapi.OperationalError) as problem:
@@ -156,21 +164,21 @@ def _commit(run: Query, kind: str, seed: float) -> int:
     raise RuntimeError(f"{kind} failed {_ATTEMPTS_MAX} times with error {_DEADLOCK}")
 
 
-def _transactions(connection: Any, count: int, seed: str) -> int:
+def _transactions(connection: Any, count: int, seed: str, size: Size = USUAL) -> int:
     """Run transactions, and return the number of retries."""
     dice = Random(seed)
     kinds = [kind for _ in range(count // len(_DECK)) for kind in dice.sample(_DECK, len(_DECK))]
-    return sum(_commit(partial(query, connection), kind, dice.random()) for kind in kinds)
+    return sum(_commit(partial(query, connection), kind, dice.random(), size) for kind in kinds)
 
 
-def _client(options: dict[str, Any], count: int, seed: str) -> int:
+def client(options: dict[str, Any], count: int, seed: str, size: Size = USUAL) -> int:
     with pymysql.connect(**options, database="tpcc", ssl_disabled=True) as connection:
-        return _transactions(connection, count, seed)
+        return _transactions(connection, count, seed, size)
 
 
 def _cpu_of_client_s(options: dict[str, Any], count: int, seed: str) -> float:
     start_s = time.process_time()
-    _client(options, count, seed)
+    client(options, count, seed)
     return time.process_time() - start_s
 
 
@@ -180,7 +188,7 @@ def _with_clients(servers: Pair, clients: int, rounds: int) -> Cost:
 
         def work(server: Server, turn: int) -> None:
             seeds = [f"{clients} {turn} {each}" for each in range(clients)]
-            retries[server.name] += sum(pool.map(partial(_client, server.connect_options(), TRANSACTIONS // clients), seeds, 1))
+            retries[server.name] += sum(pool.map(partial(client, server.connect_options(), TRANSACTIONS // clients), seeds, 1))
 
         cost = compare(servers, f"TPC-C shape, {clients} client{'s' * (clients > 1)}", work, TRANSACTIONS, rounds)
     print(f"  retries in {TRANSACTIONS * (rounds + 1)} transactions: {retries}")
@@ -188,7 +196,7 @@ def _with_clients(servers: Pair, clients: int, rounds: int) -> Cost:
 
 
 def measure(servers: Pair, rounds: int) -> list[Cost]:
-    load(servers, "tpcc", _tables())
+    load(servers, "tpcc", tables())
     return [_with_clients(servers, clients, rounds) for clients in (1, 8)]
 
 
@@ -220,9 +228,9 @@ def _embedded(mariadb: Server, connections: list[Any], rounds: int) -> Cost:
 
 
 def measure_embedded(servers: Pair, rounds: int) -> list[Cost]:
-    load(servers[:1], "tpcc", _tables())
+    load(servers[:1], "tpcc", tables())
     with tempfile.TemporaryDirectory(prefix="fauna-tpcc-") as directory, ExitStack() as open_:
         connect = partial(dbapi.connect, path=f"{directory}/data", database="tpcc", autocommit=True)
         connections = [open_.enter_context(closing(connect())) for _ in range(8)]
-        fill(connections[0].cursor(), "tpcc", _tables())
+        fill(connections[0].cursor(), "tpcc", tables())
         return [_embedded(servers[0], connections[:clients], rounds) for clients in (1, 8)]
