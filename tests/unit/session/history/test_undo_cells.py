@@ -195,7 +195,7 @@ def test_a_truncated_row_that_is_missing_among_restored_ones_is_a_conflict(
     run(db, "CREATE TABLE t (n INT); INSERT INTO t VALUES (1), (1), (2), (2)")
     undo = run(db, "TRUNCATE t")
     run(db, f"{undo}; DELETE FROM t WHERE n = 2 LIMIT 1")
-    refused(db, undo, 1020, "")
+    refused(db, undo, 1020, "ON CONFLICT")
     with suppress(Error):  # with SKIP, nothing is left to restore
         db.execute(f"{undo} ON CONFLICT {clause}")
     assert [n for (n,) in rows(db)] == expected
