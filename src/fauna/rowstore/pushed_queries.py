@@ -15,6 +15,7 @@ from typing import Final, cast
 from fauna.catalog.mariadb import ROW_KEY
 from fauna.catalog.schema import is_reserved
 from fauna.errors import SqlError
+from fauna.execute.engine import COMPILER
 from fauna.ir import operations as ops
 from fauna.ir.expressions import (
     DIRECT_MAX,
@@ -40,7 +41,6 @@ from fauna.rowstore.server import RawRow
 from fauna.rowstore.values import Codec
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Params, Rows
-from fauna.shard.sqlite.compile.statements import SqliteDialect
 from fauna.sqltypes import DATETIMES, INT64_MAX, Row, Stored, to_wide
 
 # A reply is held in memory. A query with more rows, or with a longer value, runs on the virtual tables.
@@ -193,9 +193,9 @@ class PushedQuery(ExpressionWriter):
         if isinstance(node, Const):
             return lambda params, evaluate: node.value
         if isinstance(node, Op) and self._is_constant(node):
-            emitted = SqliteDialect().statement(BoundSelect((replace(self._select.outputs[0], expr=node),)))
+            emitted = COMPILER.statement(BoundSelect((replace(self._select.outputs[0], expr=node),)))
             require(not emitted.calls)
-            sources = [self._source_of(each) for each in emitted.sources]
+            sources = [self._source_of(each) for each in emitted.params.sources]
             return lambda params, evaluate: _computed(evaluate, emitted.sql, [each(params, evaluate) for each in sources])
         require(node in self._places)
         place = self._places[node]

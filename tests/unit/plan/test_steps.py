@@ -48,7 +48,7 @@ def test_what_is_not_spread_is_on_the_first_shard() -> None:
 
 @pytest.mark.parametrize(("route", "args", "shard"), [(keys, (6,), 2), (keys, (6, 2), 2), (no_matter_where, (), 0)])
 def test_a_query_runs_on_the_shard_that_has_all_it_reads(route: Route, args: tuple[int, ...], shard: int) -> None:
-    assert read(Distribution(route, (gather("g0", route),), None), *args) == OnOneShard(shard)
+    assert read(Distribution(route, (gather("g0", route),), None), *args) == OnOneShard(shard, is_any=route is no_matter_where)
 
 
 def test_each_table_is_gathered_from_the_shards_that_may_have_its_rows() -> None:
