@@ -22,7 +22,7 @@ from fauna.router.loop_bridge import LoopSteps
 from fauna.router.offload import CommandOffloader
 from fauna.router.prepared import NOT_UNDERSTOOD, RouterPrepared, Then
 from fauna.router.session import Forward, RouterSession
-from fauna.router.shards.writes import Start
+from fauna.router.shards.direct import Start
 from fauna.router.verdicts import SlowBinding
 from fauna.session.charset import LONG_BYTES
 from fauna.session.long_planning import LONG_CHARACTERS
@@ -193,7 +193,7 @@ class RouterCommands(CommandPhase):
         else:
             self._when_ready(route, text, then)
 
-    # --- direct writes (`shards.writes`) ---
+    # --- direct statements (`shards.direct`) ---
 
     def _direct(self, route: Route, payload: bytes, start: Start, planned: Then) -> None:
         """Run a statement on the event loop if `start` returns its steps.  Otherwise, or if they give up, call `planned`."""

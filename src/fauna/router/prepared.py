@@ -21,7 +21,7 @@ from fauna.router.classify import LOCAL, Route
 from fauna.router.prepared_on_shards import ShardPrepared
 from fauna.router.relay_threads import Relayed
 from fauna.router.session import Forward, RouterSession
-from fauna.router.shards.writes import Start
+from fauna.router.shards.direct import Start
 from fauna.router.verdicts import Arguments, SlowBinding
 from fauna.session.long_planning import preparing
 from fauna.session.prepared_statement import Home, PreparedStatement

@@ -81,7 +81,7 @@ class ShardPrepared:
         ), route
 
     def direct(self, number: int, payload: bytes) -> Steps[Result | None] | None:
-        """Return the steps of an execution that is a direct write or a COMMIT."""
+        """Return the steps of an execution that is a direct statement."""
         try:
             params = self._plain_arguments(number, payload)
         except SqlError:  # the local session reports it

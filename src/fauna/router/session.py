@@ -37,9 +37,9 @@ from fauna.router.plain_text import may_have_comments, may_split_characters, mus
 from fauna.router.privileges import PrivilegeChecker
 from fauna.router.route_cache import Routes
 from fauna.router.row_link import RowLink
+from fauna.router.shards.direct import DirectStatements
 from fauna.router.shards.groups import ShardGroups
 from fauna.router.shards.reads import ShardReaders, only_shard
-from fauna.router.shards.writes import DirectWrites
 from fauna.router.verdicts import UNSUPPORTED, Arguments, SlowBinding, Verdicts, admits
 from fauna.rowstore.direct_writes import DirectPlans
 from fauna.rowstore.statements import Transaction
@@ -100,7 +100,7 @@ class RouterSession:
         self.server = server = link.backend
         self.kills = shared.kills
         self.status = shared.status
-        self.direct = DirectWrites(session, shared.shards, shared.direct_plans)
+        self.direct = DirectStatements(session, shared.shards, shared.direct_plans)
         self._shared = shared
         self._loop = link.loop
         self._permission = PrivilegeChecker(session)

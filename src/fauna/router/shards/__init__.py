@@ -2,7 +2,8 @@
 
 groups.py            the connections to all replica groups, and the background work of recovery
 reads.py             queries that pass through to one shard
-writes.py            direct writes and COMMIT, which run on the event loop
+direct.py            direct statements and COMMIT, which run on the event loop
+direct_reads.py      the queries among them
 intents.py           DDL and changes of the slot map, which hold on all shards or on none
 rebuild.py           ALTER TABLE on a copy, for changes that depend on the rows
 mover.py             online resharding

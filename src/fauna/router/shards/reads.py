@@ -1,7 +1,7 @@
 """Queries that pass through to the one shard that has all their rows.
 
 The first execution of a query is planned. Its cached plan then names the shard for the literals of later ones. Writes and
-statements in transactions never pass through, because a commit must check the shards that it has used; see `writes`.
+statements in transactions never pass through, because a commit must check the shards that it has used; see `direct`.
 """
 
 from __future__ import annotations

@@ -55,7 +55,7 @@ class _Outdated(Exception):
     """The signal that a statement has done nothing, because the catalog or the accounts have changed since it was checked."""
 
 
-class DirectWrites:
+class DirectStatements:
     """The fast path of one client."""
 
     def __init__(self, session: Session, shards: ShardGroups, plans: DirectPlans) -> None:
