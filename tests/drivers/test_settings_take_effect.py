@@ -87,6 +87,7 @@ TESTED_IN = {
     "drivers/test_limits.py": "interactive_timeout max_prepared_stmt_count",
     "server/test_monitoring.py": "slow_query_log",
     "router/test_planned_statements.py": "plan_all_statements",
+    "router/shards/test_direct_statements.py": "single_shard_snapshots",
     "router/test_replica_reads.py": "read_from",
     "golden/sql/fulltext/elsewhere.test": "ft_boolean_syntax innodb_ft_user_stopword_table",
     "unit/session/security/test_masked_values.py": "mask_secrets",

@@ -81,8 +81,8 @@ class _Collecting(Compiler):
         super().__init__(SqliteDialect())
         self.made: list[tuple[statements.Statement, ShardStatement]] = []
 
-    def statement(self, statement: statements.Statement) -> ShardStatement:
-        self.made.append((statement, super().statement(statement)))
+    def statement(self, statement: statements.Statement, **options: bool) -> ShardStatement:
+        self.made.append((statement, super().statement(statement, **options)))
         return self.made[-1][1]
 
 

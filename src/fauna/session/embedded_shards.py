@@ -12,6 +12,7 @@ from fauna.catalog.slot_map import SlotMap
 from fauna.execute import scatter_gather
 from fauna.execute.merging import merged
 from fauna.execute.run import Counts, Run
+from fauna.metrics.engine_counters import SORTED
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.query import QueryPlan
 from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
@@ -252,15 +253,20 @@ def _merged(session: State, step: GatherAndFinish, args: Args, read: Callable[..
         return None
     (placed,), context, supply = step.gathers, session.diagnostics.context, session.supply
     part, warnings_count, rows = step.merge.statement, context.warnings_count, list[Row]()
+    stats = session.watch.stats
     try:
         params = part.params.build(args, supply)
         for shard in placed.shards:
             rows += read(shard, part, params, True).fetch(INT64_MAX)
         if step.final is None or len(rows) <= supply("gather_rows_max"):
-            return merged(step.merge, rows, args, supply)
+            rows = merged(step.merge, rows, args, supply)
+            if step.merge.order:
+                session.watch.add_stats(SORTED)
+            return rows
     except MustMove:
         pass
     context.discard_warnings(warnings_count)
+    session.watch.stats = stats
     return None
 
 

@@ -35,7 +35,7 @@ class Asked:
     def __init__(self) -> None:
         self.of: list[Any] = []
 
-    def statement(self, statement: s.Statement) -> ShardStatement:
+    def statement(self, statement: s.Statement, **options: bool) -> ShardStatement:
         self.of.append(statement)
         return ShardStatement(type(statement).__name__, parameters(()))
 
