@@ -227,6 +227,7 @@ class PushedQuery(ExpressionWriter):
             require(node.physical == "_rowid_")
             return "0", None  # no write follows, so it only orders the rows
         codec = layout.codecs[position]
+        require(not codec.column.secret)  # the engine decrypts or masks it
         text = codec.selected.replace(codec.name, self._name(node.source, codec))
         if position == layout.width:
             return text, rowid_of
