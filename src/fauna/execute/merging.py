@@ -61,14 +61,18 @@ def _keys(rows: list[Row], key: SortKey) -> Sequence[Any]:
 def _comparable(values: list[Any]) -> list[Any]:
     if len(set(map(type, values))) == 1 and values[0] is not None:
         return values
-    return [(_RANKS[type(value)], value) for value in values]
+    return [*map(_ranked, values)]
+
+
+def _ranked(value: Any) -> tuple[int, Any]:
+    return _RANKS[type(value)], value
 
 
 def _total(total: Total, parts: list[Any]) -> Stored:
     if not parts:
         return 0 if total == "COUNT" else None
     if total in ("MIN", "MAX"):
-        best: Stored = (min if total == "MIN" else max)(parts, key=lambda value: (_RANKS[type(value)], value))
+        best: Stored = (min if total == "MIN" else max)(parts, key=_ranked)
         return best
     number = sum(map(scaled_of, parts))
     if abs(number) > (DECIMAL_LARGEST if total == "WIDE SUM" else INT64_MAX):  # the engine reports it, or asks for a wider plan

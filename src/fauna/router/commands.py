@@ -61,9 +61,8 @@ class RouterCommands(CommandPhase):
         )
         self._offloaded = CommandOffloader(connection, statements, self._relayed_prepared, self._charsets, self._adopt)
         self._attempt: tuple[_Handler, bytes, int] | None = None  # the current command, should it have to be routed again
-        self._fallback: tuple[Route, bytes] | None = (
-            None  # a command that the local session runs if MariaDB does not understand it
-        )
+        # The command that the local session runs if MariaDB does not understand it.
+        self._fallback: tuple[Route, bytes] | None = None
         self._task: asyncio.Task[Any] | None = None
         self._upload: FileUpload | None = None
 

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any, Final, NoReturn
 
 from fauna.errors import error
-from fauna.rowstore.steps import Request, Steps, finish
+from fauna.rowstore.steps import Request, Steps, finish, raise_
 from fauna.sqltypes import MustMove
 
 _POLL_INTERVAL_S: Final = 0.25
@@ -50,10 +50,6 @@ class Call[Given]:
             if not self._running.acquire(timeout=_POLL_INTERVAL_S) and self.on_wait is not None:
                 self.on_wait()
         return self._outcome()
-
-
-def raise_(problem: Exception) -> NoReturn:
-    raise problem
 
 
 def _shut_down() -> NoReturn:

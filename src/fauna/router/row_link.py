@@ -14,10 +14,10 @@ from fauna.router.backend.pool import Pool
 from fauna.router.backend.replies import replies_of
 from fauna.router.backend.session import COMMIT, DDL, NAMED_LOCK, READ, ROLLBACK, BackendSession, Collector, Command
 from fauna.router.backend.settings import SharedSettings
-from fauna.router.loop_bridge import Call, LoopBridge, raise_
+from fauna.router.loop_bridge import Call, LoopBridge
 from fauna.router.metadata.kills import Kills
 from fauna.rowstore.server import Effect, Evicted, Pending, Reply
-from fauna.rowstore.steps import Steps
+from fauna.rowstore.steps import Steps, raise_
 from fauna.session.state import State
 from fauna.wire.protocol import CLIENT_DEPRECATE_EOF, CLIENT_MULTI_RESULTS, CLIENT_MULTI_STATEMENTS
 
@@ -88,9 +88,9 @@ class _Exchange(Call[list[Reply]], Collector):
         current, wanted = self._backend.remembered.settings, {**self._link.wanted_settings(), **self._assumed}
         changes = self._changes = {name: assignment for name, assignment in wanted.items() if current.get(name) != assignment}
         stamp = self._backend.take_stamp() if self._effect is Effect.COMMITS else ""
-        own = [f"SET {', '.join(changes.values())}"] * bool(changes) + [stamp] * bool(
-            stamp and not is_savepoint(self._statements[0])
-        )
+        own = [f"SET {', '.join(changes.values())}"] if changes else []
+        if stamp and not is_savepoint(self._statements[0]):
+            own.append(stamp)
         self._own = len(own)
         payload = b"\x03" + ";".join([*own, *self._statements]).encode("utf-8", "surrogateescape")
         if 0 < (limit := self._target.packet_bytes_max()) <= len(payload):  # MariaDB would close the connection

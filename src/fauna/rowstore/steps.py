@@ -8,7 +8,7 @@ A thread just resumes it, and so blocks. A handler that yields must not catch Ge
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Sequence
-from typing import Final, Protocol, cast
+from typing import Final, NoReturn, Protocol, cast
 
 
 class Request(Protocol):
@@ -34,6 +34,11 @@ def finish[Result](steps: Steps[Result]) -> Result:
             next(steps)
     except StopIteration as end:
         return cast(Result, end.value)
+
+
+def raise_(problem: Exception) -> NoReturn:
+    """Raise `problem`. With `partial`, this is the outcome of work that failed."""
+    raise problem
 
 
 def all_of[Result](work: Sequence[Steps[Result]]) -> Steps[list[Result]]:

@@ -16,14 +16,14 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from itertools import zip_longest
-from typing import Final, NamedTuple, NoReturn
+from typing import Final, NamedTuple
 
 from fauna.errors import SqlError, error
 from fauna.rowstore.server import Effect, Server, asking
 from fauna.rowstore.shards.node import Shards, Signal
 from fauna.rowstore.shards.recovery import ORPHANS_AND_XA, Recovery, gtrids_in
 from fauna.rowstore.shards.schema import BARRIER
-from fauna.rowstore.steps import Steps, all_of, finish
+from fauna.rowstore.steps import Steps, all_of, finish, raise_
 from fauna.rowstore.xa.gtrids import is_xa, shards_of
 
 LOCK_WAIT_TIMEOUT: Final = 1205
@@ -96,7 +96,7 @@ class SharedBarriers:
                     outcomes = yield from all_of([_caught(member.work()) for member in members])
                     yield from _releasing(servers)
         except Exception as problem:  # noqa: BLE001 (each member raises it, because the lock may have been lost)
-            outcomes = [partial(_raise, problem)] * len(members)
+            outcomes = [partial(raise_, problem)] * len(members)
         for member, outcome in zip_longest(members or self._take(shards), outcomes):
             member.signal.end(outcome or bool)
 
@@ -115,12 +115,8 @@ def _caught(steps: Steps[bool]) -> Steps[Callable[[], bool]]:
     try:
         result = yield from steps
     except Exception as problem:  # noqa: BLE001 (raised by the function)
-        return partial(_raise, problem)
+        return partial(raise_, problem)
     return lambda: result
-
-
-def _raise(problem: Exception) -> NoReturn:
-    raise problem
 
 
 def _locking(servers: Mapping[int, Server]) -> Steps[list[tuple[int, str]] | None]:
