@@ -19,12 +19,12 @@ from tests.importing.importer import Importer
     [
         ("2e-07|4e-07", "", "DECIMAL(10,7)", "0.0000002|0.0000004", ""),
         ("0.5|7.5e-80", "", "DOUBLE", "0.5|7.5e-80", ""),
-        ("2.5E8|3e2|+1.5", "", "DECIMAL(10,1)", "250000000.0|300.0|1.5", "'+1.5' is 1.5"),
+        ("2.5E8|3e2|+1.5", "", "DECIMAL(10,1)", "250000000.0|300.0|1.5", ""),
         ("1e999|1.5", "", "VARCHAR(255)", None, "no numeric type keeps all digits"),
         ("9" * 70, "", "VARCHAR(255)", None, "no numeric type keeps all digits"),
         ("12E3|47E1", "", "VARCHAR(255)", None, "identifiers"),
-        ("7,654,321,000|1,000", "", "BIGINT", "7654321000|1000", "is 1000"),
-        ("12.345.678|1.000", "", "INT", "12345678|1000", "is 12345678"),
+        ("7,654,321,000|1,000", "", "BIGINT", "7654321000|1000", ""),
+        ("12.345.678|1.000", "", "INT", "12345678|1000", ""),
         ("10.200.100.150|10.0.0.1", "", "VARCHAR(255)", None, "addresses"),
         ("555.010.199", "", "VARCHAR(255)", None, "phone numbers"),
         ("003.1|250.0", "", "VARCHAR(255)", None, "begin with a zero"),
@@ -33,9 +33,10 @@ from tests.importing.importer import Importer
         ("10²|10³", "", "VARCHAR(255)", None, ""),
         ('5|""|6', "", "INT", "5||6", "read as NULL"),
         ("2,50|3,10", "--decimal .", "VARCHAR(255)", None, "--decimal 'v=,'"),
-        ("2,50|3,10", "--decimal . --decimal v=,", "DECIMAL(10,2)", "2.50|3.10", "is 2.50"),
+        ("2,50|3,10", "--decimal . --decimal v=,", "DECIMAL(10,2)", "2.50|3.10", ""),
         ("00:00:07.5|31:00:00", "", "TIME(1)", "00:00:07.5|31:00:00.0", ""),
-        ("4/30/52", "", "DATE", "2052-04-30", "1970 to 2069"),
+        ("4/30/82", "", "DATE", "1982-04-30", "1970 to 2069"),
+        ("4/30/52", "--first-year 1970", "DATE", "2052-04-30", "1970 to 2069"),
         ("4/30/52", "--first-year 1930", "DATE", "1952-04-30", "1930 to 2029"),
         ("2.7.18|3.11.14", "--dates dmy", "VARCHAR(255)", None, "versions"),
         ("25-03-17", "--dates ymd", "DATE", "2025-03-17", "two-digit years"),
@@ -63,7 +64,10 @@ def test_a_column(cells: str, options: str, sql_type: str, stored: str | None, t
         ("t.csv", "a,b\nx,y,z\nu,v,w\n", "--header-line 1"),
         ("t.csv", "n;s\n1;Třebíč\n".encode("cp1250"), "--encoding cp1250 reads"),
         ("t.csv", "n;s\n1;İnegöl\n2;Iğdır\n".encode("cp1254"), "--encoding cp1254 reads"),
-        ("t.csv", "n;s\n1;覃堃\n".encode("gbk"), "the character set is ambiguous: --encoding "),
+        ("t.csv", "n;s\n1;覃堃\n".encode("gbk"), "the character set is ambiguous"),
+        ("t.csv", "a,b\nx,4/30/68\n1,4/30/82\n", "--first-year 1930"),
+        ("t.csv", "a,b\n1,01.02.2024\n", "--dates dmy or --dates mdy"),
+        ("t.tsv", 'a\tb\n"x\t1\ny"\t2\n', "--quotes or --no-quotes"),
         ("t.csv", "Al,,\nBo,y,1\n", "or a row (--no-header)"),
         ("t.json", '{"a": [{"x": 1}], "b": [{"x": 2}]}', "--rows a or --rows b"),
         ("t.json", '{"a": {"0": 1}, "b": {"0": 2}}', "orient='records'"),
@@ -79,19 +83,19 @@ def test_refused(name: str, content: str | bytes, message: str, importer: Import
 @pytest.mark.parametrize(
     ("text", "options", "names", "rows"),
     [
-        ("a,b,\nx,y,z\nu,v,w\n", "", "a b column_3", 2),
-        ("a,,\nx,y,z\nu,v,w\n", "", "a column_2 column_3", 2),
+        ("a,b,\nx,y,z\nu,v,w\n", "--header", "a b column_3", 2),
+        ("a,,\nx,y,z\nu,v,w\n", "--header", "a column_2 column_3", 2),
         ("Al,,\nBo,y,1\n", "--no-header", "column_1 column_2 column_3", 2),
-        ("a,\nx,y\nu,v\n", "", "a column_2", 2),
+        ("a,\nx,y\nu,v\n", "--header", "a column_2", 2),
         (",a\nx,y\nu,v\n", "--header", "column_1 a", 2),
         (",0\n0,x\n1,y\n", "", "column_1 0", 2),
-        ("# a,b\nx,y\nu,v\n", "", "a b", 2),
+        ("# a,b\nx,y\nu,v\n", "--header", "a b", 2),
         ("a,b,b\nx,1,2\n", "", "a b b_2", 1),
         ("a\n2,5\n3\n", "", "a", 2),
         ("7,,,\n8,x,y,z\n9,u,v,w\n", "", "column_1 column_2 column_3 column_4", 3),
         ("x,1985\ny,1990\n", "", "column_1 column_2", 2),
         ("a,2024,2025\nx,1,2\n", "", "a 2024 2025", 1),
-        (",,,a\n,,,x\n", "", "a", 1),
+        (",,,a\n,,,x\n", "--header", "a", 1),
         ("Sales,\na,b\nx,1\n", "", "a b", 1),
         ("from,to\na,b\nx,y\n", "--header-line 2", "a b", 1),
         ('a\tb\n"x\t1\ny"\t2\n', "--no-quotes", "a b", 2),
@@ -156,10 +160,10 @@ def test_an_existing_column_changes_nothing_untold(
 def test_a_wide_table_with_a_key(importer: Importer) -> None:
     importer.clear()
     path = importer.file("t.csv", ",".join(f"q{number}" for number in range(80)) + "\n" + ",".join(["yes"] * 80))
-    assert "--primary-key 'id=auto'" in importer.run(path, "--primary-key", "id").told
+    assert "--primary-key 'id=auto'" in importer.run(path, "--header", "--primary-key", "id").told
     assert not importer.run(path, "--primary-key", "q0,q1,q2,q3").refused
     assert "Duplicate entry" in importer.run(path, "--add").told
-    assert not importer.run(path, "--primary-key", "id=auto", "--into", "x.u").refused
+    assert not importer.run(path, "--primary-key", "id=auto", "--header", "--into", "x.u").refused
     assert importer.texts("SELECT id, q79 FROM x.u") == [("1", "yes")]
 
 
@@ -222,9 +226,8 @@ def test_what_a_workbook_loses(importer: Importer) -> None:
     for place, shown in {"A2": "[$$-409]0.00", "A3": "[$€-407]0.00", "B2": "[$$-409]0.00", "B3": '"$"0_)'}.items():
         sheet[place].number_format = shown
     book.save(importer.file("t.xlsx"))
-    first, second, units, times = importer.run(importer.directory / "t.xlsx").told.splitlines()
-    assert first.startswith("column A shows a currency") and second.startswith("column B shows a currency")
-    assert units.startswith("column A shows several currencies") and "milliseconds" in times and "line 3" in times
+    (times,) = importer.run(importer.directory / "t.xlsx").told.splitlines()
+    assert "milliseconds" in times and "line 3" in times and [row[:2] for row in importer.texts()] == [("5", "5")] * 2
 
 
 def test_spaces_beyond_a_text_column(importer: Importer) -> None:

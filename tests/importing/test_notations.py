@@ -7,16 +7,14 @@ import threading
 import zipfile
 from decimal import Decimal
 from pathlib import Path
-from typing import Any
 
 import pytest
 from openpyxl import Workbook
-from openpyxl.comments import Comment
 from openpyxl.utils.datetime import CALENDAR_MAC_1904
 
 from fauna.importing import literals
 from fauna.importing.files import numbers
-from fauna.importing.files.number_formats import code_text, unit_of
+from fauna.importing.files.number_formats import code_text
 from tests.importing.importer import Importer
 from tests.importing.sources import sqlite_file, values, workbook
 
@@ -69,15 +67,6 @@ def test_built_in_east_asian_formats(importer: Importer, format_id: int, value: 
     assert not importer.run(path).refused and values(importer) == [stored]
 
 
-def test_currencies_that_share_a_symbol(importer: Importer) -> None:
-    importer.clear()
-    path = workbook(importer, (1, '"¥"0'), (2, "[$¥-411]#,##0"), (3, "[$¥-804]#,##0"))
-    assert "several currencies or units; its numbers are stored without them (line 4" in importer.run(path).told
-    assert unit_of("[$$-409]0").differs(unit_of("[$$-1009]0"))
-    assert not unit_of("[$€-407]0").differs(unit_of("[$€-40C]0"))
-    assert not unit_of("[$$-409]0").differs(unit_of("[$$-1010409]0"))
-
-
 def test_a_time_of_24_hours(importer: Importer) -> None:
     importer.clear()
     assert importer.run(workbook(importer, (0.5, "h:mm"), (1, "h:mm"), (1.25, "h:mm"))).types[1] == "TIME"
@@ -92,20 +81,12 @@ def test_day_numbers_of_the_1904_calendar(importer: Importer) -> None:
     assert values(importer) == ["2027-03-16"]
 
 
-def test_hyperlinks_and_comments_are_reported(importer: Importer) -> None:
-    book = Workbook()
-    book.active["B2"].hyperlink, book.active["B2"].comment = "https://example.com/", Comment("note", "author")
-    importer.clear()
-    told = importer.run(workbook(importer, ("site", "General"), book=book)).told
-    assert "targets of hyperlinks" in told and "comments" in told
-
-
 @pytest.mark.parametrize("other", ["05.03.2024 13:30", "25-03-2024 13:30"])
 def test_one_notation_does_not_decide_the_order_of_another(importer: Importer, other: str) -> None:
     importer.clear()
     path = importer.file("t.csv", f"id,v\n1,1/2/2024 1:30 PM\n2,{other}\n")
     assert "1/2/2024 1:30 PM can be 2024-02-01 13:30:00 or 2024-01-02 13:30:00" in importer.run(path).told
-    assert "all read as day, month, year" in importer.run(path, "--dates", "dmy").told
+    assert not importer.run(path, "--dates", "dmy").refused and values(importer)[0] == "2024-02-01 13:30:00"
 
 
 def test_escapes_outside_quotes(importer: Importer) -> None:
@@ -198,18 +179,6 @@ def test_an_ambiguous_point_in_declared_text(importer: Importer) -> None:
     assert "read as a decimal point" in importer.run(importer.file("t.json", '[{"id": 1, "v": "12.000"}]')).told
 
 
-@pytest.mark.parametrize(
-    ("value", "number_format", "told"),
-    [
-        (5, r"0\%", "'%'"), (5, "0°", "'°'"), (5, r"0\"", "'\"'"), (-5, '0;0 "Cr"', "'Cr'"), (40, "h:mm", "durations"),
-        (45292.5, 'yyyy-mm-dd"T"hh:mm"+02:00"', "'+02:00'"), ("caf_x00E9_", "@", "kept as written"),
-    ],
-)  # fmt: skip
-def test_what_a_format_adds_is_reported(importer: Importer, value: Any, number_format: str, told: str) -> None:
-    importer.clear()
-    assert told in importer.run(workbook(importer, (value, number_format))).told
-
-
 @pytest.mark.parametrize("name", ["t.csv", "t.sql"])
 def test_utf16_without_a_byte_order_mark(importer: Importer, name: str) -> None:
     importer.clear()
@@ -250,8 +219,8 @@ def test_nan_among_json_strings(importer: Importer) -> None:
 @pytest.mark.parametrize(
     ("cells", "option", "told"),
     [
-        ("1.5 -0.0", "--header", "-0 is stored as 0"), ("a b #REF!", "--skip-bad", "errors are stored as text"),
-        ("3.9 3.10", "--header", "become equal numbers"), ("24-Feb-01", "--header", "is read as the day"),
+        ("a b #REF!", "--skip-bad", "errors are stored as text"),
+        ("3.9 3.10", "--header", "3.10 is not 3.1"), ("3.9 3.10", "--type=v=number", "become equal numbers"),
         ("99-Mar-02", "--header", "only if the year comes first"), ("99-Mar-02", "--dates=ymd", "two-digit years"),
         ("a b true", "--header", "some values are booleans"), ("a", "--type=v=BINARY(3)", "pads shorter values"),
     ],
@@ -277,16 +246,6 @@ def test_sqlite_attributes_of_keys_and_generated_columns(importer: Importer) -> 
     assert not importer.run(sqlite_file(importer, script)).told
     [(_, shown)] = importer.texts("SHOW CREATE TABLE x.t")
     assert "AUTO_INCREMENT" not in shown and "`v` DESC" in shown and "`w` is not null" in shown.lower()
-
-
-def test_a_sheet_without_values_is_listed(importer: Importer) -> None:
-    importer.clear()
-    book = Workbook()
-    book.create_sheet("sums")["A1"] = "=1+1"
-    book.create_sheet("remarks")["A1"].comment = Comment("why", "")
-    book.create_sheet("blank")
-    told = importer.run(workbook(importer, (1, "0"), book=book)).told
-    assert "'sums'" in told and "'remarks'" in told and "'blank'" not in told
 
 
 @pytest.mark.parametrize(("written", "stored"), [("81234567890123.46", "81234567890123.46"), ("0.10000000000000001", "0.1")])

@@ -27,7 +27,7 @@ def sqlite_file(importer: Importer, script: str) -> Path:
 
 def test_codes_beside_plain_digits(importer: Importer) -> None:
     importer.clear()
-    assert "b: '12E3' is 12000" in importer.run(importer.file("t.csv", "a,b\n12E3,12E3\n12000,-1\n")).told
+    assert "a: text, because" in importer.run(importer.file("t.csv", "a,b\n12E3,12E3\n12000,-1\n")).told
     assert importer.texts() == [("12E3", "12000"), ("12000", "-1")]
 
 

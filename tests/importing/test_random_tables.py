@@ -17,6 +17,8 @@ from typing import Any
 import pytest
 from openpyxl import Workbook
 
+from fauna.importing.files import columns as statistics
+from fauna.importing.files import delimited, text_file
 from tests.importing.importer import Importer
 
 Rows = list[list[Any]]
@@ -143,3 +145,49 @@ def test_a_few_tables(ending: str, importer: Importer) -> None:
 @pytest.mark.parametrize("ending", WRITERS)
 def test_many_tables(ending: str, importer: Importer) -> None:
     assert sum(round_trip(importer, ending, seed) for seed in range(100, 400)) >= 240
+
+
+CELLS = [
+    ["1", "20", "-300", "0", "", "\\N"], ["1.5", "22.25", "0.125", "-7", "1e-05", "n/a"], ['"1,50"', '"22,25"', "3"],
+    ["2024-01-31", "1999-12-01", "", '""'], ["2024-01-31T10:00:00Z", "2024-02-29T23:59:59.120Z"], ["31.01.2024", "01.02.2024"],
+    ["2024-01-31 10:00:00", "2024-01-31 10:00:00.5"], ["true", "FALSE", ""], ["$5.00", '"$1,234.50"'], ["10:00", "1:02:03"],
+    ["a", "it's", "'", '"a,b"', '"a""b"', '""""', '""', '"x\r\ny"', '"x\ny"', "é 1", "NULL", '"\\N"', '" "', "'=1", "", "a\\b"],
+]  # fmt: skip
+SLIPS = [
+    "007",
+    "2023-02-30",
+    "x",
+    " 1",
+    '5" a',
+    '"a"b',
+    "1,2",
+    "3.10",
+    "1.234",
+    "2024-01-31 24:00:00",
+    "9" * 20,
+    "\n",
+    "a" * 300,
+    "\1",
+]
+
+
+@pytest.mark.parametrize("seed", range(30))
+def test_blocks_give_the_same_result_as_single_cells(importer, monkeypatch, seed: int) -> None:
+    dice = random.Random(seed)
+    columns = dice.sample(CELLS, 3)
+    rows = [[str(number), *map(dice.choice, columns)] for number in range(60)]
+    rows[:30] = [[str(number), *[each[0] for each in columns]] for number in range(30)]
+    if seed % 2:
+        dice.choice(rows[30:])[dice.randrange(4)] = dice.choice(SLIPS)
+    path = importer.file("t.csv", "".join(",".join(row) + ("\n", "\r\n")[seed % 3 == 0] for row in [list("nabc"), *rows]))
+    monkeypatch.setattr(text_file, "PIECE_CHARS", 500)
+    monkeypatch.setattr(delimited, "_RETRY_LINES", 0)
+    monkeypatch.setattr(statistics, "_SETTLED", 10)
+
+    def result(first_block_line: int) -> object:
+        monkeypatch.setattr(delimited, "SAMPLE_LINES", first_block_line)
+        importer.clear()
+        outcome = importer.run(path, "--delimiter", ",")
+        return re.findall(r"line \d+|--[a-z-]+", outcome.told) if outcome.refused else (outcome.types, importer.texts())
+
+    assert result(10) == result(1000)

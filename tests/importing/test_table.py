@@ -89,7 +89,6 @@ def test_into_a_server(server: Server, tmp_path: Path, capsys: pytest.CaptureFix
     [
         lambda text: text.encode("utf-8-sig"),
         lambda text: text.encode("utf-16"),
-        lambda text: text.encode("cp1252"),
         lambda text: gzip.compress(text.encode()),
         lambda text: text.replace("\n", "\r\n").replace("two\r\n", "two\n").encode(),
         lambda text: text.replace("\n", "\r").replace("two\r", "two\n").encode(),
@@ -108,6 +107,13 @@ def test_into_a_server(server: Server, tmp_path: Path, capsys: pytest.CaptureFix
 )  # fmt: skip
 def test_written_otherwise(change: Callable[[str], bytes], bring: Import, stored: Callable[..., Any]) -> None:
     bring(change(PEOPLE))
+    assert stored() == ROWS
+
+
+def test_windows_1252(bring: Import, stored: Callable[..., Any]) -> None:
+    with pytest.raises(Refused, match="--encoding cp1252 reads '2,Anaïs"):
+        bring(PEOPLE.encode("cp1252"))
+    bring(PEOPLE.encode("cp1252"), "--encoding", "cp1252")
     assert stored() == ROWS
 
 
@@ -241,7 +247,7 @@ def test_an_open_quote_is_named(bring: Import) -> None:
 
 
 def test_chinese_text_in_gbk(bring: Import, stored: Callable[..., Any]) -> None:
-    report = bring("姓名,城市\n张三,北京\n李四,上海\n".encode("gbk"))
+    report = bring("姓名,城市\n张三,北京\n李四,上海\n".encode("gbk"), "--header")
     assert stored() == [("张三", "北京"), ("李四", "上海")]
     assert report["recognised"]["encoding"].startswith("gb18030")
 

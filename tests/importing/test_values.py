@@ -61,7 +61,7 @@ def test_numbers(value: str, point: str | None, comma: str | None) -> None:
         ("31/01/2024", {"dmy": "2024-01-31"}),
         ("1/31/2024 1:30 PM", {"mdy": "2024-01-31 13:30:00"}),
         ("01/02/2024", {"dmy": "2024-02-01", "mdy": "2024-01-02"}),
-        ("01.02.2024", {"dmy": "2024-02-01"}),
+        ("01.02.2024", {"dmy": "2024-02-01", "mdy": "2024-01-02"}),
         ("01/02/03", {"dmy": "2003-02-01", "mdy": "2003-01-02", "ymd": "2001-02-03"}),
         ("31 Jan 2024", {"": "2024-01-31"}),
         ("January 31st, 2024", {"": "2024-01-31"}),
@@ -123,7 +123,7 @@ def test_character_sets(codec: str, text: str) -> None:
         ("é", ["--type", "v=ENUM('e')"], None, "no such value"),
         ("+1", ["--type", "v=ENUM('e')"], None, "no such value"),
         ("B,it's", ["--type", "v=SET('it''s','b')"], "it's,b", ""),
-        ("01.02.2024", [], "2024-02-01", "day, month, year"),
+        ("01.02.2024", [], None, "--dates dmy"),
         ("24-Jan-31", ["--dates", "ymd"], "2024-01-31", "two-digit"),
         ("2024-01-01 14:00-16:00", [], "2024-01-01 14:00-16:00", ""),
         ("2024-01-01 14:00+05:99", [], "2024-01-01 14:00+05:99", ""),
@@ -202,10 +202,6 @@ def test_cells_and_rows_out_of_order(importer: Importer) -> None:
     assert import_sheet(importer, cells, edit=('r="B2"', 'r="A2"')).refused
 
 
-def test_units_written_with_backslashes(importer: Importer) -> None:
-    assert "g after kg" in import_sheet(importer, [(1, r"0\ \k\g"), (2, r"0\ \g")]).told
-
-
 def test_sqlite_definitions(importer: Importer) -> None:
     path = importer.file("t.sqlite")
     with closing(sqlite3.connect(path)) as file:
@@ -223,8 +219,8 @@ def test_sqlite_definitions(importer: Importer) -> None:
 
 @pytest.mark.parametrize("unit", ["USD", "SEK", "EUR", "m"])
 def test_a_number_with_an_unquoted_unit_is_no_date(unit: str, importer: Importer) -> None:
-    outcome = import_sheet(importer, [(1299.5, f"#,##0.00 {unit}"), (450, f"0.0 {unit}")])
-    assert unit in outcome.told and importer.texts("SELECT v FROM x.t") == [("1299.5",), ("450.0",)]
+    import_sheet(importer, [(1299.5, f"#,##0.00 {unit}"), (450, f"0.0 {unit}")])
+    assert importer.texts("SELECT v FROM x.t") == [("1299.5",), ("450.0",)]
 
 
 def test_the_escapes_of_shared_strings_are_decoded_once(importer: Importer) -> None:
@@ -255,7 +251,7 @@ def test_a_check_with_another_meaning_than_in_sqlite(
 @pytest.mark.parametrize("values", [["int x;", "int y;"], ["Dear John,", "how are you"], ["a|", "b;", "c,"]])
 def test_the_last_character_of_a_single_column_is_kept(values: list[str], importer: Importer) -> None:
     importer.clear()
-    assert not importer.run(importer.file("t.csv", "\n".join(["line", *values]))).refused
+    assert not importer.run(importer.file("t.csv", "\n".join(["line", *values])), "--header").refused
     assert importer.texts() == [(value,) for value in values]
 
 
@@ -285,7 +281,7 @@ def test_a_date_before_1900_is_reported(importer: Importer) -> None:
     ("edit", "told"),
     [
         ((r"schemas.openxmlformats.org/(spreadsheetml|officeDocument)/2006", r"purl.oclc.org/ooxml/\1"), "Strict"),
-        (("<v>7</v>", '<f t="array" ref="B2:B3">A2:A3</f><v>7</v>'), "array formula"),
+        (("<v>7</v>", '<f t="array" ref="B2:B3">A2:A3</f><v>7</v>'), "={A2:A3}"),
     ],
 )
 def test_doubtful_workbooks(edit: tuple[str, str], told: str, importer: Importer) -> None:
@@ -311,21 +307,21 @@ def export(importer: Importer, *options: str) -> int:
     ("sql_type", "cell", "stored", "told"),
     [
         ("", "2024.1.2", "2024.1.2", "may be versions"),
-        ("", "2024.01.02", "2024-01-02", "'2024.01.02' as 2024-01-02"),
-        ("", "1,234,567", "1234567", "another notation"),
+        ("", "2024.01.02", "2024-01-02", ""),
+        ("", "1,234,567", "1234567", ""),
         ("", "1.23456789012345E+018", "1234567890123450000", "may have shortened"),
-        ("", "(45%)", "-45", "'(45%)' is -45"),
-        ("DATE", "20240131", "2024-01-31", "another notation"),
+        ("", "(45%)", "-45", "'%' is removed"),
+        ("DATE", "20240131", "2024-01-31", ""),
         ("DATETIME", "45292,125", "2024-01-01 03:00:00", "date serials"),
         ("DATETIME", "2024-01-31T10:00:00.000", "2024-01-31 10:00:00", ""),
-        ("INET6", "0:0::1", "::1", "another notation"),
-        ("FLOAT", "1234567.12", "1234570", "as 1234567.125"),
+        ("INET6", "0:0::1", "::1", ""),
+        ("FLOAT", "1234567.12", "1234570", ""),
         ("FLOAT", "0.1", "0.1", ""),
-        ("DOUBLE", "0.10000000000000001", "0.1", "as 0.1"),
+        ("DOUBLE", "0.10000000000000001", "0.1", ""),
         ("DOUBLE", "5.", "5", ""),
         ("DOUBLE", "1.50", "1.5", ""),
-        ("ENUM('red')", "RED", "red", "another notation"),
-        ("SET('a','b')", "b,a,a", "a,b", "another notation"),
+        ("ENUM('red')", "RED", "red", ""),
+        ("SET('a','b')", "b,a,a", "a,b", ""),
         ("SET('a','b')", "a,b", "a,b", ""),
     ],
 )
@@ -360,7 +356,7 @@ def test_json_values(importer: Importer, capfd: pytest.CaptureFixture[str]) -> N
 def test_unusual_delimiters(importer: Importer) -> None:
     importer.clear()
     assert [export(importer, "--query", "SELECT NULL a, NULL b", "--delimiter", each) for each in "\\N;"] == [1, 1, 0]
-    importer.run(importer.file("t.csv", 'a b c\nx  ""\n'), "--delimiter", " ")
+    importer.run(importer.file("t.csv", 'a b c\nx  ""\n'), "--delimiter", " ", "--header")
     assert importer.texts() == [("x", None, "")]
 
 
@@ -386,12 +382,13 @@ def test_a_directory_with_skipped_rows(importer: Importer, tmp_path: Path) -> No
     assert "c: p has no parent row for 1 of" in importer.run(tmp_path, "--skip-bad").told
 
 
-def test_a_guessed_character_set_is_reported(importer: Importer) -> None:
+def test_a_character_set_needs_evidence(importer: Importer) -> None:
     importer.clear()
     for cell in ("µg", "20°C", "Åsa", "£5"):
         outcome = importer.run(importer.file("t.csv", f"k,v\n1,{cell}\n".encode("cp1252")))
         assert outcome.refused and f"--encoding cp1252 reads '1,{cell}'" in outcome.told
-    assert "--encoding" in importer.run(importer.file("t.csv", "id,city\n1,שלום ירושלים חיפה\n".encode("cp1255"))).told
+    importer.run(importer.file("t.csv", "id,city\n1,שלום ירושלים חיפה\n".encode("cp1255")))
+    assert importer.texts() == [("1", "שלום ירושלים חיפה")]
 
 
 def test_a_lone_surrogate_is_refused(importer: Importer) -> None:
@@ -443,10 +440,9 @@ def test_commas_in_a_single_column_of_a_tsv_file_are_text(importer: Importer) ->
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "latin1", "utf-16"])
-def test_recoded_text_in_a_binary_column_is_reported(importer: Importer, encoding: str) -> None:
+def test_text_in_a_binary_column_is_utf8(importer: Importer, encoding: str) -> None:
     importer.clear("CREATE TABLE t (a INT, b BLOB)")
-    told = importer.run(importer.file("t.csv", "a,b\n1,ÿ\n".encode(encoding)), "--encoding", encoding).told
-    assert ("stored as UTF-8" in told) == (encoding != "utf-8")
+    importer.run(importer.file("t.csv", "a,b\n1,ÿ\n".encode(encoding)), "--encoding", encoding)
     assert importer.texts("SELECT HEX(b) FROM x.t") == [("C3BF",)]
 
 
@@ -474,7 +470,7 @@ def test_quotes_that_may_be_text_are_reported(importer: Importer, cells: list[st
 @pytest.mark.parametrize("lines", [("город", "Москва", "Казань"), ("都市", "東京", "大阪")])
 def test_utf16_without_a_byte_order_mark(importer: Importer, encoding: str, lines: tuple[str, ...]) -> None:
     importer.clear()
-    importer.run(importer.file("t.csv", "\n".join(lines).encode(encoding)))
+    importer.run(importer.file("t.csv", "\n".join(lines).encode(encoding)), "--header")
     assert importer.texts() == [(line,) for line in lines[1:]]
 
 
@@ -512,10 +508,27 @@ def test_a_group_of_thousands_has_no_trailing_zeros(importer: Importer) -> None:
     assert importer.texts() == [("x", "2500.0"), ("y", "3.5")]
 
 
-@pytest.mark.parametrize("cell", ["1990", "n/a", "", "\\N"])
-def test_a_header_that_may_be_a_row_is_reported(importer: Importer, cell: str) -> None:
+@pytest.mark.parametrize(
+    "content",
+    [
+        *(f"Bob,{cell}\nAl,85\nCy,70\n" for cell in ("1990", "n/a", "", "\\N", "inf")),
+        *(f"x,{cell}\ny,{cell}\nz,{cell}\n" for cell in ("10.0.0.1", "2024-01", "1 23")),
+        "Ann,Rome\nBob,Oslo\nCy,Bern\n",
+    ],
+)
+def test_a_header_that_may_be_a_row_stops_the_import(importer: Importer, content: str) -> None:
     importer.clear()
-    assert "may be a value" in importer.run(importer.file("t.csv", f"Bob,{cell}\nAl,85\nCy,70\n")).told
+    outcome = importer.run(path := importer.file("t.csv", content))
+    assert outcome.refused and "--header or --no-header" in outcome.told
+    assert not importer.run(path, "--no-header", "--type=column_2=text").refused and len(importer.texts()) == 3
+
+
+@pytest.mark.parametrize(
+    ("content", "option"), [("name,city\nAnn,Rome", "--add"), ("Name,Mail\nAnn,a@b", "--add"), ("A,B\nX,Y", "--type=b=text")]
+)
+def test_a_header_above_text_that_is_certain(importer: Importer, content: str, option: str) -> None:
+    importer.clear()
+    assert not importer.run(importer.file("t.csv", content), option).refused and len(importer.texts()) == 1
 
 
 def test_a_refusal_names_the_convention_that_was_given(importer: Importer) -> None:
@@ -570,7 +583,7 @@ def test_type_is_not_recommended_for_an_existing_column(importer: Importer) -> N
 
 def test_mysqls_name_of_utf8(importer: Importer) -> None:
     importer.clear()
-    importer.run(importer.file("t.csv", "v\né\n"), "--encoding", "utf8mb4")
+    importer.run(importer.file("t.csv", "v\né\n"), "--encoding", "utf8mb4", "--header")
     assert importer.texts() == [("é",)]
 
 
@@ -582,22 +595,10 @@ def test_a_decimal_comma_is_not_taken_for_the_delimiter(importer: Importer) -> N
     assert importer.texts() == [("1.50",), ("2.05",)]
 
 
-def test_symbols_of_windows_big5(importer: Importer) -> None:
-    importer.clear()
-    text = "我們今天下午在臺北市的學校開會～大家都可以來參加這個活動‧費用￥"
-    importer.run(importer.file("t.csv", f"k,v\nx,{text}\n".encode("cp950")))
-    assert importer.texts() == [("x", text)]
-
-
 def test_a_euro_sign_of_latin_9_stops_the_import(importer: Importer) -> None:
     importer.clear()
     outcome = importer.run(importer.file("t.csv", "id,v\n1,Köln\n2,München\n3,5 €\n".encode("iso8859_15")))
     assert outcome.refused and "iso8859_15 reads '3,5 €'" in outcome.told
-
-
-def test_a_guess_shows_the_symbols_of_later_lines(importer: Importer) -> None:
-    importer.clear()
-    assert "symbols '€½'" in importer.run(importer.file("t.csv", "id,v\n1,Köln\n2,München\n3,5 €\n4,½\n".encode("cp1252"))).told
 
 
 def test_a_first_row_of_null_markers_is_data(importer: Importer) -> None:
@@ -610,7 +611,7 @@ def test_a_first_row_of_null_markers_is_data(importer: Importer) -> None:
 @pytest.mark.parametrize(("actual", "note"), [("cp1252", "--encoding cp1252"), ("utf-8", "may be UTF-8")])
 def test_a_given_encoding_that_does_not_fit(importer: Importer, name: str, actual: str, note: str) -> None:
     importer.clear()
-    text = "k,v\nx,a €\n" if name == "t.csv" else "CREATE TABLE t (v TEXT); INSERT INTO t VALUES ('a €');"
+    text = "k,v\n1,a €\n" if name == "t.csv" else "CREATE TABLE t (v TEXT); INSERT INTO t VALUES ('a €');"
     assert note in importer.run(importer.file(name, text.encode(actual)), "--encoding", "latin1").told
 
 
@@ -624,7 +625,8 @@ def test_spaces_do_not_hide_an_ambiguous_number(importer: Importer, cell: str, s
 
 def test_a_decimal_point_that_few_values_decide(importer: Importer) -> None:
     importer.clear()
-    assert "as in line 4: '1.5'" in importer.run(importer.file("t.csv", "k;v\na;1.234\nb;5.001\nc;1.5\n")).told
+    importer.run(importer.file("t.csv", "k;v\na;1.234\nb;5.001\nc;1.5\n"))
+    assert [value for _, value in importer.texts()] == ["1.234", "5.001", "1.500"]
 
 
 @pytest.mark.parametrize(("first", "stored"), [("1970", "2045 2005 2000 0000 1999"), ("1901", "1945 1905 2000 0000 1999")])
@@ -645,32 +647,20 @@ def test_trailing_blank_lines_of_one_column_with_a_quoted_delimiter(importer: Im
     assert "empty rows are left out (line 3: '' and 1 more)" in importer.run(importer.file("t.csv", 'name\n"Doe, J"\n\n\n')).told
 
 
-@pytest.mark.parametrize("value", ["10.0.0.1", "2024-01", "1 23"])
-def test_a_header_with_a_leading_digit_may_be_a_row(importer: Importer, value: str) -> None:
-    importer.clear()
-    assert f"{value!r} may be a value" in importer.run(importer.file("t.csv", f"x,{value}\ny,{value}\n")).told
-
-
-@pytest.mark.parametrize("content", ["Ann,Rome\nBob,Oslo\n", "x,inf\ny,1.5\nz,2.5\n"])
-def test_a_header_without_evidence_is_reported(importer: Importer, content: str) -> None:
-    importer.clear()
-    assert "--no-header imports it as a row" in importer.run(importer.file("t.csv", content)).told
-
-
 @pytest.mark.parametrize(
     ("cells", "stored", "told"),
     [
-        ("1 234,5|1 234|12", "1234.5|1234.0|12.0", "is 1234.5"),
+        ("1 234,5|1 234|12", "1234.5|1234.0|12.0", ""),
         ("555 123 456|555 123 457", "555 123 456|555 123 457", "phone numbers"),
-        ("$ 5.00|$ -|$ (6.00)", "5.00|0.00|-6.00", "'$ -' is 0"),
+        ("$ 5.00|$ -|$ (6.00)", "5.00|0.00|-6.00", "'$' is removed"),
         ("R$ 5,50|R$ 6,00", "5.50|6.00", "'R$' is removed"),
-        ("-0|1,234,567", "0|1234567", "'1,234,567' as 1234567"),
-        ("a\0b|c", "a\0b|c", "NUL characters"),
+        ("-0|1,234,567", "0|1234567", ""),
+        ("a\0b|c", "a\0b|c", ""),
     ],
 )
 def test_columns(importer: Importer, cells: str, stored: str, told: str) -> None:
     importer.clear()
-    outcome = importer.run(importer.file("t.csv", "k;v\n" + "".join(f"a;{cell}\n" for cell in cells.split("|"))))
+    outcome = importer.run(importer.file("t.csv", "k;v\n" + "".join(f"a;{cell}\n" for cell in cells.split("|"))), "--header")
     assert [value for _, value in importer.texts()] == stored.split("|") and told in outcome.told
 
 
@@ -690,7 +680,7 @@ def test_an_emoji_counts_twice_in_a_workbook_cell(importer: Importer) -> None:
 
 def test_quoted_empty_strings_differ_from_null_even_if_all_text_is_quoted(importer: Importer) -> None:
     importer.clear()
-    importer.run(importer.file("t.csv", '"a","b"\n"x",""\n"y",\n"",""\n'))
+    importer.run(importer.file("t.csv", '"a","b"\n"x",""\n"y",\n"",""\n'), "--header")
     assert importer.texts() == [("x", ""), ("y", None), ("", "")]
 
 
@@ -711,7 +701,7 @@ def test_the_line_of_an_invalid_byte(importer: Importer, valid: int) -> None:
 @pytest.mark.parametrize(("content", "stored"), [('"a","b"\n"x",""\n', None), ('"a,1","b,1"\n"x,y",""\n', "")])
 def test_only_a_writer_that_quotes_plain_words_writes_null_as_an_empty_string(importer: Importer, content, stored) -> None:
     importer.clear()
-    assert ("is read as NULL" in importer.run(importer.file("t.csv", content)).told) == (stored is None)
+    assert ("is read as NULL" in importer.run(importer.file("t.csv", content), "--header").told) == (stored is None)
     assert importer.texts()[0][1] == stored
 
 

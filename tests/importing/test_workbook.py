@@ -11,11 +11,8 @@ from typing import Any
 
 import pytest
 from openpyxl import Workbook
-from openpyxl.formatting.rule import CellIsRule
 from openpyxl.styles.numbers import BUILTIN_FORMATS
-from openpyxl.worksheet.datavalidation import DataValidation
 from openpyxl.worksheet.formula import ArrayFormula
-from openpyxl.worksheet.hyperlink import Hyperlink
 
 from fauna import database
 from fauna.cli import main
@@ -110,17 +107,6 @@ def test_a_damaged_workbook(importer: Importer, tmp_path: Path, old: bytes, new:
     assert told in importer.run(tmp_path / "t.xlsx").told
 
 
-@pytest.mark.parametrize(("value", "number_format"), [(301234567, r"\+49\ 0"), (5, r"\-0"), ("x", '"Mr "@')])
-def test_text_that_a_cell_format_adds_is_reported(importer: Importer, value, number_format: str) -> None:
-    importer.clear()
-    book = Workbook()
-    for row in (["k", "v"], [1, value]):
-        book.active.append(row)
-    book.active["B2"].number_format = number_format
-    book.save(path := importer.file("t.xlsx"))
-    assert "column B adds text" in importer.run(path).told
-
-
 @pytest.mark.parametrize("number_format", ["Standaard", "Estándar", "Padrão", "Yleinen", "Allmänt", "Currency", "Comma"])
 def test_a_word_is_no_date_format_and_an_empty_chart_sheet_is_skipped(importer: Importer, number_format: str) -> None:
     importer.clear()
@@ -130,7 +116,7 @@ def test_a_word_is_no_date_format_and_an_empty_chart_sheet_is_skipped(importer: 
     book.active["B2"].number_format = number_format
     book.create_chartsheet("plot")
     book.save(path := importer.file("t.xlsx"))
-    assert "'plot'" in importer.run(path).told
+    assert not importer.run(path).refused
     assert importer.texts() == [("1", "1234.56")]
 
 
@@ -144,50 +130,19 @@ def test_a_huge_row_number_is_refused(importer: Importer) -> None:
     assert "above the limit" in importer.run(path).told
 
 
-@pytest.mark.parametrize("zone", ["+02:00", "CET"])
-def test_a_link_to_a_cell_and_an_unquoted_zone_are_reported(importer: Importer, zone: str) -> None:
-    importer.clear()
-    book = Workbook()
-    for row in (["k", "v"], ["go", 45292.5]):
-        book.active.append(row)
-    book.active["A2"].hyperlink = Hyperlink("A2", location="Sheet!A1")
-    book.active["B2"].number_format = f"yyyy-mm-dd hh:mm {zone}"
-    book.save(path := importer.file("t.xlsx"))
-    told = importer.run(path).told
-    assert "hyperlinks" in told and zone in told
-
-
 @pytest.mark.parametrize(
-    ("number_format", "stored", "told"),
-    [
-        (r"0\.00", "1234", ""),
-        ('0","00" m"', "1234", "or unit"),
-        (r"000\.00", "012.34", "1234 is 012.34"),
-        (BUILTIN_FORMATS[44], "1234", "'$'"),
-    ],
+    ("number_format", "stored"),
+    [(r"0\.00", "1234"), ('0","00" m"', "1234"), (r"000\.00", "012.34"), (BUILTIN_FORMATS[44], "1234")],
 )
-def test_a_format_changes_no_number_without_a_note(importer: Importer, number_format: str, stored: str, told: str) -> None:
+def test_only_a_format_with_leading_zeros_changes_a_number(importer: Importer, number_format: str, stored: str) -> None:
     importer.clear()
-    assert told in importer.run(workbook(importer, (1234, number_format))).told
+    importer.run(workbook(importer, (1234, number_format)))
     assert values(importer) == [stored]
 
 
 def test_a_long_number_that_the_writer_has_shortened_is_reported(importer: Importer) -> None:
     importer.clear()
     assert "16 digits" in importer.run(workbook(importer, (1234567890123456789, "General"))).told
-
-
-def test_conditional_formats_and_validation_rules_are_reported(importer: Importer) -> None:
-    book, path = Workbook(), importer.directory / "t.xlsx"
-    for row in (("k", "v"), ("x", 7)):
-        book.active.append(row)
-    book.active.conditional_formatting.add("B2", CellIsRule("greaterThan", ["3"]))
-    book.active.add_data_validation(DataValidation("whole", sqref="B2"))
-    book.active.merge_cells("A2:A3")
-    book.save(path)
-    importer.clear()
-    told = importer.run(path).told
-    assert "conditional formats" in told and "validation rules" in told and "merged range" in told
 
 
 def test_numbers_that_a_format_shows_as_dates_need_an_order(importer: Importer) -> None:

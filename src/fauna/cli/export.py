@@ -1,4 +1,4 @@
-"""Export tables as CSV, JSON or an Excel workbook, or a database as SQL statements or an SQLite file.
+"""Export tables as CSV, JSON, Parquet or an Excel workbook, or a database as SQL statements or an SQLite file.
 
   faunadb export --path ./shop-data -D shop orders -o orders.csv       a table; the file name selects the format
   faunadb export -u root -D shop --query "SELECT …" --format jsonl     a query result, to standard output
@@ -32,10 +32,10 @@ from fauna.progress import Progress
 
 _FORMS: Final = {
     ".csv": "csv", ".tsv": "tsv", ".jsonl": "jsonl", ".ndjson": "jsonl", ".json": "json", ".xlsx": "xlsx", ".sql": "sql",
-    ".sqlite": "sqlite", ".sqlite3": "sqlite", ".db": "sqlite",
+    ".sqlite": "sqlite", ".sqlite3": "sqlite", ".db": "sqlite", ".parquet": "parquet",
 }  # fmt: skip
 _TEXT: Final = ("csv", "tsv", "json", "jsonl")
-_CHOICES: Final = (*_TEXT, "xlsx", "sql", "sqlite")
+_CHOICES: Final = (*_TEXT, "parquet", "xlsx", "sql", "sqlite")
 _PACKED: Final = (".gz", ".bz2", ".xz", ".zst")
 _DELIMITERS: Final = {"tab": "\t", "\\t": "\t", "comma": ",", "semicolon": ";", "pipe": "|"}
 
@@ -49,6 +49,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--format", choices=_CHOICES, help="output format [from the file name; otherwise csv for one table or query, else sql]"
     )
+    parser.add_argument("--as-of", metavar="TIME", help="export the data as of this time, such as '2026-12-01 09:30' (UTC)")
     parser.add_argument("--replace", action="store_true", help="overwrite the output if it already exists")
     parser.add_argument("--delimiter", metavar="CHAR", help="field separator: , ; | or tab")
     parser.add_argument("--bom", action="store_true", help="write a byte-order mark, so that Excel recognizes UTF-8")
@@ -67,7 +68,7 @@ def run(args: argparse.Namespace) -> int:
         if database is None:
             raise StartError("no database selected; give one with -D NAME")
         refuse_masks(link)
-        source = Snapshot(link, str(database), () if args.query is not None else args.tables or None)
+        source = Snapshot(link, str(database), () if args.query is not None else args.tables or None, args.as_of)
         total = max(sum(size for size, _ in source.sizes().values()), 1)
 
         def on_rows(table: str, count: int) -> None:
@@ -102,9 +103,11 @@ def _form(args: argparse.Namespace) -> str:
         raise StartError("an SQLite export covers a whole database and needs -o FILE", "do not give table names or --query")
     if form == "xlsx" and (not args.output or into_directory or args.output.lower().endswith(_PACKED)):
         raise StartError("a workbook must be a single file without further compression: use -o NAME.xlsx")
+    if form == "parquet" and (not args.output or args.output.lower().endswith(_PACKED)):
+        raise StartError("a Parquet export needs a file without further compression: use -o NAME.parquet")
     if form == "sql" and (args.query is not None or into_directory):
         raise StartError("the sql format writes tables to a single file; it cannot be used with --query or a directory")
-    if form in _TEXT and not one and not into_directory:
+    if form in (*_TEXT, "parquet") and not one and not into_directory:
         raise StartError("exporting several tables requires an output directory: use -o NAME/")
     return form
 

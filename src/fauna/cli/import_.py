@@ -1,4 +1,4 @@
-"""Import a CSV or JSON file, a workbook, a SQL dump, an SQLite file or another server's database.
+"""Import a CSV, JSON or Parquet file, a workbook, a SQL dump, an SQLite file or another server's database.
 
   faunadb import people.csv --path ./shop-data --into shop.people
   faunadb import dump.sql.gz -h 127.0.0.1 -u root --into shop
@@ -57,7 +57,7 @@ _DELIMITERS: Final = {"tab": "\t", "\\t": "\t", "comma": ",", "semicolon": ";", 
 # The options that tabular files accept, with their defaults, and those of them that each other source accepts.
 _TABLE_OPTIONS: Final[dict[str, object]] = {
     "skip_bad": False, "round": False, "encoding": None, "delimiter": None, "header": None,
-    "header_line": None, "no_quotes": False, "backslashes": None, "decimal": [], "dates": [], "first_year": FIRST_YEAR,
+    "header_line": None, "quotes": None, "backslashes": None, "decimal": [], "dates": [], "first_year": None,
     "type": [], "sheet": None, "rows": None, "skip_lines": [], "sums": None, "formulas": False,
 }  # fmt: skip
 _SOURCES: Final[dict[str, tuple[str, tuple[str, ...]]]] = {
@@ -88,7 +88,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--header", action=argparse.BooleanOptionalAction, help="whether the file has a header row with column names"
     )
     text.add_argument("--header-line", metavar="N", type=int, help="line number of the header row")
-    text.add_argument("--no-quotes", action="store_true", help="treat quotes as ordinary characters, as in many TSV files")
+    text.add_argument("--quotes", action=argparse.BooleanOptionalAction, help="whether quotes enclose cells, as in CSV")
     text.add_argument("--backslashes", choices=BACKSLASHES,
                       help="how to read backslashes: as ordinary characters (plain), as escapes like MySQL's LOAD DATA "
                            "(escape), or as written by PHP's fputcsv (keep)")  # fmt: skip
@@ -96,8 +96,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
                       help="decimal separator, a point or a comma (COLUMN=MARK for one column; repeatable)")  # fmt: skip
     text.add_argument("--dates", metavar="ORDER", type=_choice(*ORDERS), action="append", default=[],
                       help="field order in dates such as 01/02/2024: dmy, mdy or ymd (COLUMN=ORDER for one column)")  # fmt: skip
-    text.add_argument("--first-year", metavar="YEAR", type=int, default=FIRST_YEAR,
-                      help=f"first year of the 100-year range for two-digit years [{FIRST_YEAR}]")  # fmt: skip
+    text.add_argument("--first-year", metavar="YEAR", type=int,
+                      help=f"earliest year that a two-digit year stands for [{FIRST_YEAR}, if all are then past]")  # fmt: skip
     text.add_argument("--type", metavar="COLUMN=TYPE", action="append", default=[],
                       help="set a column's type to text, number, date, time, boolean or a MySQL type; "
                            "skip omits the column (repeatable)")  # fmt: skip
@@ -201,7 +201,7 @@ def _server(args: argparse.Namespace, progress: ProgressCallback) -> Report:
 def _check_unused(args: argparse.Namespace, kind: str) -> None:
     """Warn of options that have no effect on this kind of source, and refuse those that ask for other rows or columns."""
     if args.primary_key:
-        raise StartError("--primary-key applies only to CSV, JSON and workbooks; this source defines its own keys")
+        raise StartError("--primary-key applies only to CSV, JSON, Parquet and workbooks; this source defines its own keys")
     source, used = _SOURCES[kind]
     for name, default in _TABLE_OPTIONS.items():
         if name not in used and (value := getattr(args, name)) != default:
@@ -257,7 +257,7 @@ def _by_column[T](option: str, given: Iterable[tuple[str, T]]) -> dict[str, T]:
 
 def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress: ProgressCallback) -> Report:
     marks, orders = _by_column("--decimal", args.decimal), _by_column("--dates", args.dates)
-    if not 1000 <= args.first_year <= 9900:
+    if args.first_year is not None and not 1000 <= args.first_year <= 9900:
         raise StartError(f"--first-year must be a year from 1000 to 9900, not {args.first_year}")
     if args.header_line is not None and args.header_line < 1:
         raise StartError("--header-line must be at least 1; use --no-header if the file has no header")
@@ -268,7 +268,7 @@ def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress
         args.encoding, _DELIMITERS.get(args.delimiter, args.delimiter), args.header_line or args.header,
         Conventions(marks.pop("", None), orders.pop("", None), marks, orders, args.first_year),
         _by_column("--type", map(_type, args.type)), skipped, args.sums, args.skip_bad, args.add, args.formulas, args.sheet,
-        rows=args.rows, quotes=not args.no_quotes, rounds=args.round, backslashes=args.backslashes,
+        rows=args.rows, quotes=args.quotes, rounds=args.round, backslashes=args.backslashes,
         key=tuple(name.strip() for name in args.primary_key.split(",") if name.strip()),
     )  # fmt: skip
     return import_table(link, path, name, _into_table(args), options, progress)

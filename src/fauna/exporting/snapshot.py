@@ -134,11 +134,13 @@ class Snapshot:
     """A snapshot transaction, which needs exclusive use of `link` until it is closed.
 
     tables  the tables and views that will be read, if not all of the database
+    as_of   the past time to read, in UTC
     """
 
-    def __init__(self, link: Link, database: str, tables: Collection[str] | None = None) -> None:
+    def __init__(self, link: Link, database: str, tables: Collection[str] | None = None, as_of: str | None = None) -> None:
         self.link = link
         self.database = database
+        self.as_of = as_of
         self.is_mariadb = is_mariadb(link)
         self.is_faunadb = is_faunadb(link)
         link.run(f"SET sql_mode = '', time_zone = '+00:00', sql_quote_show_create = 1, {NEUTRAL_SETTINGS}")
@@ -160,6 +162,10 @@ class Snapshot:
             self._begin()
         elif not any(self._begin_with_locks(tables) for _ in range(_LOCK_ATTEMPTS)):
             raise InterfaceError(0, f"the tables of {database} keep being created, renamed or dropped; try again later")
+        if as_of is not None and not self.is_faunadb:
+            raise InterfaceError(0, "--as-of needs FaunaDB's history, which this server does not have")
+        if as_of is not None:
+            link.run(f"SET system_versioning_asof = {quote_for_any_mode(as_of)}")
 
     def _begin(self) -> None:
         """Start the transaction.  FaunaDB takes the snapshot of all shards now, other servers at the first read."""
@@ -294,10 +300,13 @@ class Snapshot:
 
     def columns(self, table: str, *, computed: bool = False) -> list[Column]:
         """Return the table's columns; generated columns only if `computed`.  ROW START and ROW END are always included."""
-        rows = self.link.run(
+        rows: Iterable[Sequence[Any]] = self.link.run(
             "SELECT column_name, data_type, column_type, extra, generation_expression FROM information_schema.columns "
             f"WHERE table_schema = DATABASE() AND table_name = {quote_for_any_mode(table)} ORDER BY ordinal_position"
         ).rows
+        if self.as_of is not None:  # information_schema has no history
+            shown = self.link.run(f"SHOW COLUMNS FROM {quote_name(table)}").rows
+            rows = [(row[0], re.split(r"\W", row[1])[0], row[1], row[5], "") for row in shown]
         checks = self.shown("TABLE", table) if computed else ""
         return [
             Column(

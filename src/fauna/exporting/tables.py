@@ -10,16 +10,17 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote
 
-from fauna.exporting import delimited, json_lines, workbook
+from fauna.exporting import delimited, json_lines, parquet, workbook
 from fauna.exporting.output import complete, text_output
 from fauna.exporting.snapshot import Column, Snapshot
 from fauna.exporting.statements import statements
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.row import unique_names
 from fauna.link.sql_text import masked
+from fauna.link.value_types import ValueType
 
 SCHEMA: Final = "schema.sql"
-DATA_FORMS: Final = ("csv", "tsv", "json", "jsonl")
+DATA_FORMS: Final = ("csv", "tsv", "json", "jsonl", "parquet")
 SIZE_COMMENT: Final = "-- Bytes of the data file: "
 DELIMITER_COMMENT: Final = "-- Delimiter of the data files, percent-encoded: "
 FORMULAS_COMMENT: Final = "-- Formulas in the data files are not escaped"
@@ -44,7 +45,7 @@ _TYPES: Final = {
 class Form:
     """An output format.
 
-    name      csv, tsv, json, jsonl or xlsx; also the file extension
+    name      csv, tsv, json, jsonl, parquet or xlsx; also the file extension
     encoding  a Python codec name; utf-8-sig writes a byte-order mark
     """
 
@@ -68,12 +69,14 @@ def write_query_result(source: Snapshot, sql: str, path: Path | None, form: Form
     if answer.shape is None:
         raise InterfaceError(0, "this statement returns no result set to export; use a SELECT")
     columns = [Column(each.name, _TYPES.get(each.type_code, "varchar"), "") for each in answer.shape.columns]
+    if form.name == "parquet":
+        columns = list(map(_with_size, columns, answer.shape.types, strict=True))
     rounded = [
         f"{each.name}: any digits of this FLOAT after the sixth, which the server does not send; CAST(… AS DOUBLE) keeps them"
         for each in answer.shape.columns
         if each.type_code == _FLOAT and not 0 < (each.scale or 0) <= _SCALE_MAX
     ]
-    renamed = _make_names_unique(columns) if form.name in ("json", "jsonl") else []
+    renamed = _make_names_unique(columns) if form.name in ("json", "jsonl", "parquet") else []
     bits = {place: each.precision or 1 for place, each in enumerate(answer.shape.columns) if each.type_code == _BIT}
     doubtful: set[int] = set()
     rows = (_with_numbers_for_bits(row, bits, doubtful) for row in answer.rows) if bits else iter(answer.rows)
@@ -91,6 +94,13 @@ def write_query_result(source: Snapshot, sql: str, path: Path | None, form: Form
         "add + 0 to get exact values"
     )
     return left_out + [f"{columns[place].name}: {doubt}" for place in sorted(doubtful) if not source.is_faunadb]
+
+
+def _with_size(column: Column, kind: ValueType) -> Column:
+    """Add to a query's column what a typed format must know."""
+    if kind.name == "bytes" and column.data_type != "bit":
+        return replace(column, data_type="blob")
+    return replace(column, column_type=f"decimal({kind.precision or 65},{kind.scale})") if kind.name == "decimal" else column
 
 
 def _warnings(source: Snapshot) -> list[str]:
@@ -207,6 +217,9 @@ def _write(
         with complete(path, replace=form.replace) as partial, workbook.written(partial) as book:
             book.add_sheet(name, columns, _counted(rows, name, on_progress))
         return book.left_out
+    if form.name == "parquet" and path is not None:
+        with complete(path, replace=form.replace) as partial:
+            return [f"{name}.{note}" for note in parquet.write(partial, columns, _counted(rows, name, on_progress))]
     changed: Counter[tuple[str, str]] = Counter()
     if form.name in ("json", "jsonl"):
         rows = _counting_inexact_json(columns, rows, changed)

@@ -17,16 +17,13 @@ from typing import Final
 
 from fauna.catalog.literals import quote_plain
 from fauna.exporting.delimited import single_precision, text_of
-from fauna.exporting.snapshot import short_float
-from fauna.importing.files import dates, numbers
-from fauna.importing.files.cells import Code, JsonString, Number, Text
-from fauna.importing.files.columns import FORMULA_TEXT, MISSING, TRUTH, is_encoded
+from fauna.importing.files import blocks, dates, numbers
+from fauna.importing.files.cells import MISSING, Code, JsonString, Number, Text
+from fauna.importing.files.columns import FORMULA_TEXT, TRUTH, is_encoded
 from fauna.link.exact_definition import unescaped
 from fauna.sqltypes import FLOAT_MAX
 
 Literal = Callable[[str], str]
-Change = Callable[[str, str], str | None]
-"""Takes a cell and its literal; returns the stored value if its text differs from the cell's, otherwise None."""
 
 _FAMILIES: Final = {
     "number": "tinyint smallint mediumint int integer bigint serial decimal dec numeric fixed float double real bit year "
@@ -116,6 +113,25 @@ def for_texts(sql_type: str, *, formulas: bool, decodes: bool) -> Literal:
     return partial(_json, text, decodes) if word == "json" else text
 
 
+def verbatim(sql_type: str, mark: str, example: str) -> blocks.Usual:
+    """Return the cells that a column stores exactly, and that are written almost as in SQL, like the date `example`."""
+    word, size, scale = _parts(sql_type)
+    if word in ("datetime", "timestamp") and re.search("[TZ+]", example):
+        return blocks.Usual(blocks.DAY, rf"(?:[ T]({blocks.clock(size)})(?:Z|\+00:00|)|)")
+    if word in ("date", "datetime", "timestamp"):
+        return blocks.Usual(blocks.DAY + f"(?: {blocks.clock(size)}|)" * (word != "date"))
+    if word in ("varchar", "longtext", *_TEXT_BYTES) and (word, size) != ("varchar", 0):
+        return blocks.Usual(chars=size if word == "varchar" else _TEXT_BYTES.get(word, 1 << 24) // 4)
+    if word == "double" and scale is None:
+        whole, fraction = "(?![-.,0-9]{16})" if mark == "," else "(?![-.0-9]{16})", "[0-9]++"
+    elif word in ("tinyint", "smallint", "mediumint", "int", "bigint", "decimal") and (word, size) != ("tinyint", 1):
+        whole, fraction = "", f"[0-9]{{1,{scale}}}+0*+" if scale else "0"
+    else:
+        return blocks.ANY
+    whole += "-?+(?:[1-9][0-9]*+|0)"
+    return blocks.Usual(rf"{whole}(?:\.{fraction}|)") if mark == "." else blocks.Usual(whole, f"(?:#({fraction})|)")
+
+
 def members_of(sql_type: str) -> list[str]:
     """Return the members of an ENUM or SET type."""
     return [unescaped(each) for each in _MEMBER.findall(sql_type)]
@@ -140,45 +156,10 @@ def _member_number(by_name: Literal, numbered: dict[str, int], is_set: bool, val
     return str(number) if 0 < number < 1 << 63 else literal  # the number of a SET is signed
 
 
-def change_for(sql_type: str) -> Change | None:
-    """Return the comparison of cells with their stored values; None for a type that stores text as it is."""
-    word = _parts(sql_type)[0]
-    if word in ("enum", "set"):
-        return partial(_changed_member, {each: at for at, each in enumerate(members_of(sql_type))}, word == "set")
-    if sql_type.lower().removesuffix(" unsigned") == "float":
-        return _changed_float
-    changes: dict[str, Change] = {"number": _changed_number, "date": changed_time, "time": changed_time, "binary": _changed_bytes}
-    return changes.get(family(sql_type))
-
-
-def _changed_number(cell: str, literal: str) -> str | None:
-    """Ignore what SQL reads as the same number: trailing zeros, an exponent, true and false."""
-    is_same = Decimal(cell) == Decimal(literal) if _SERVERS_NUMBER.fullmatch(cell) else cell.lower() in TRUTH
-    return None if is_same else literal.removesuffix("e0")
-
-
-def _changed_float(cell: str, literal: str) -> str | None:
-    """Also find a number that is neither the stored value nor its shortest form, such as 1234567.12 for 1234567.125."""
-    value = float(literal)
-    stored = single_precision(value)
-    return _changed_number(cell, literal) if value in (stored, float(short_float(repr(stored)))) else repr(stored)
-
-
 def changed_time(cell: str, literal: str) -> str | None:
     """Compare a date or time, ignoring the T of ISO 8601 and zeros at the end of a full time of day."""
     stored = literal.strip("'")
     return None if cell == stored or _ZERO_TAIL.fullmatch(cell.replace("T", " ").removeprefix(stored)) else stored
-
-
-def _changed_bytes(cell: str, literal: str) -> str | None:
-    return "the bytes with these hexadecimal codes" if literal[0] == "X" else None
-
-
-def _changed_member(places: dict[str, int], is_set: bool, cell: str, literal: str) -> str | None:
-    if not cell or cell in places:
-        return None
-    found = [places.get(part, -1) for part in cell.split(",")] if is_set else [-1]
-    return None if -1 not in found and found == sorted(set(found)) else "the column's definition spells it"
 
 
 def is_rounded(value: str, sql_type: str) -> bool:
@@ -222,6 +203,8 @@ def _scaled_float(scale: int, form: str, literal: str) -> str:
     value = float(literal)
     if math.isinf(value) or form == "f" and abs(value) > FLOAT_MAX:
         raise ValueError(literal)
+    if form == "f" and value == single_precision(float(f"{value:.{scale}f}")):  # all digits of a FLOAT that this column holds
+        literal = f"{value:.{scale}f}"
     if len(literal.partition(".")[2].rstrip("0")) > scale:
         raise Inexact(numbers.double_literal(value))
     whole, factor = math.floor(value), float(10**scale)

@@ -40,7 +40,7 @@ class SessionZone:
 
         That is this zone, or its current offset if one of the local times would be ambiguous.
         """
-        if self._is_utc:
+        if self.is_utc:
             return self.name
         moments = {place: moment for place in places if (moment := _moment(values[place]))}
         offsets = {place: offset for place, moment in moments.items() if (offset := self._unique_offset(moment)) is not None}
@@ -54,7 +54,7 @@ class SessionZone:
         return zone
 
     @cached_property
-    def _is_utc(self) -> bool:
+    def is_utc(self) -> bool:
         name = value_of(self._link, "SELECT @@system_time_zone") if self.name == "SYSTEM" else self.name
         return name in ("UTC", UTC_ZONE)
 

@@ -27,6 +27,13 @@ Row = tuple[int, str]
 """The line or number of a row, for messages, and its literals with commas between them."""
 
 
+class Run(str):
+    """The literals of `size` rows, with `),(` between them.  `rows` yields them singly, to find one that is refused."""
+
+    size: int
+    rows: Callable[[], Iterable[Row]]
+
+
 def as_text(value: object) -> str:
     """Return a result's value as text, also after a dump's SET NAMES binary."""
     return value.decode("utf-8", "replace") if isinstance(value, bytes) else str(value)
@@ -103,7 +110,7 @@ def insert(
     batch: list[Row] = []
     size = count = 0
     for row in rows:
-        if len(row[1]) >= STATEMENT_CHARS:  # it gets a statement of its own
+        if len(row[1]) >= STATEMENT_CHARS and not isinstance(row[1], Run):  # it gets a statement of its own
             count += _write(link, head, batch, refused) if batch else 0
             batch, size = [], 0
             if problem := too_large(link, "the row", f"{head} ({row[1]})".encode("utf-8", "surrogateescape")):
@@ -137,15 +144,18 @@ def _refuse(row: RefusedRow, refused: Callable[[RefusedRow], None] | None) -> No
 
 
 def _write(link: Link, head: str, batch: list[Row], refused: Callable[[RefusedRow], None] | None) -> int:
+    """Insert the rows with one statement, and find those that the server refuses."""
     held = link.in_transaction
     sql = f"{head} ({'),('.join([row for _, row in batch])})"
     try:
         _insert(link, sql, attempts=1 if held else ATTEMPTS)
-        return len(batch)
+        return sum([row.size if isinstance(row, Run) else 1 for _, row in batch])
     except Error as problem:
         if problem.retryable or not link.open or held and not link.in_transaction:
             raise
         why = problem
+    if len(batch) == 1 and isinstance(run := batch[0][1], Run):
+        return _write(link, head, list(run.rows()), refused)
     if len(batch) == 1:
         _refuse(RefusedRow(batch[0][0], why, sql), refused)
         return 0

@@ -6,8 +6,11 @@ A cell is a string, or None if it is empty.  A subclass of `str` carries the typ
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Final
 
 Cells = list[str | None]
+MISSING: Final = frozenset({"null", "n/a", "na", "#n/a", "nan", "none", "nil", "-", "--", "?", "."})
+"""Markers that mean NULL in numeric, date and boolean columns."""
 
 
 class Text(str):

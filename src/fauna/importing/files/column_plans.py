@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import re
 import unicodedata
 from collections.abc import Iterator, Sequence
@@ -11,16 +10,15 @@ from typing import Final
 
 from fauna.catalog.literals import quote_plain
 from fauna.importing import literals
-from fauna.importing.files import dates, inference, numbers
+from fauna.importing.files import blocks, dates, inference
 from fauna.importing.files.cells import Occurrences
-from fauna.importing.files.columns import TEXT_CHARS, Column, Conventions
+from fauna.importing.files.columns import Column, Conventions
 
 WORDS: Final = ("text", "number", "date", "time", "boolean")
 """The generic type names that --type accepts in addition to MySQL's types."""
 SKIP: Final = "skip"
 """The --type value that leaves a column out."""
 COMPUTED: Final = "the table computes this column; the file's values are not used"
-RESPELLED: Final = "values are stored in another notation"
 NOW: Final = "the current time"
 NEXT_NUMBER: Final = "the next AUTO_INCREMENT value"
 NOT_DEFAULT: Final = "NULL, not the column's default, even if the JSON member is absent"
@@ -57,7 +55,7 @@ class ColumnPlan:
     slips     cells that do not fit the inferred type, each with the reason
     rounds    the user chose the type, so rounded values are reported instead of refused
     for_null  what an empty cell gets, if the user must be told: `NOW`, `NEXT_NUMBER` or `NOT_DEFAULT`
-    change    finds values that are stored with another text; None if there are none
+    verbatim  the cells that need no conversion
     """
 
     name: str
@@ -69,7 +67,7 @@ class ColumnPlan:
     slips: tuple[tuple[Occurrences, str], ...] = ()
     rounds: bool = False
     for_null: str = ""
-    change: literals.Change | None = None
+    verbatim: blocks.Usual = blocks.ANY
 
 
 def inferred(column: Column, given: Conventions, *, formulas: bool) -> ColumnPlan:
@@ -78,6 +76,7 @@ def inferred(column: Column, given: Conventions, *, formulas: bool) -> ColumnPla
     if kind == "number":
         inference.check_units(column, inference.as_text(column))
         inference.check_serials(column, given)
+        inference.check_zeros(column)
     elif kind == "date":
         inference.check_doubtful(column, given)
         inference.check_zones(column, inference.as_text(column))
@@ -115,7 +114,7 @@ def as_created(plan: ColumnPlan, column: Column, created: ExistingColumn, given:
     if plan.rounds:
         resolved = _of_type(column, created.sql_type, given, formulas, is_explicit=True)
         notes = tuple(dict.fromkeys((*plan.notes, *resolved.notes)))
-        plan = replace(plan, literal=resolved.literal, notes=notes, change=resolved.change)
+        plan = replace(plan, literal=resolved.literal, notes=notes, verbatim=resolved.verbatim)
     return replace(plan, for_null=created.for_null)
 
 
@@ -194,14 +193,15 @@ def _key(name: str) -> str:
 
 
 def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, *, is_explicit: bool = False) -> ColumnPlan:
-    kind = literals.family(sql_type)
+    kind, mark, first_year = literals.family(sql_type), ".", given.first_year or dates.FIRST_YEAR
     if kind == "number":
         mark, is_boolean = inference.mark_of(column, given), sql_type.lower().startswith(("bool", "tinyint(1)", "bit(1)"))
-        literal = literals.for_numbers(sql_type, mark, given.first_year)
+        literal = literals.for_numbers(sql_type, mark, first_year)
         notes = list(_number_notes(column, mark, given, is_boolean))
     elif kind == "date":
         order = inference.order_of(column, given)
-        literal = literals.for_dates(sql_type, order, given.first_year, given.day_zero)
+        inference.check_century(column, order, given)
+        literal = literals.for_dates(sql_type, order, first_year, given.day_zero)
         notes = list(_date_notes(column, order, given))
     elif kind == "time":
         literal = literals.for_times(sql_type)
@@ -210,34 +210,23 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, 
         literal, notes = literals.for_texts(sql_type, formulas=formulas, decodes=is_explicit), list(_text_notes(column, formulas))
         if sql_type.lower().startswith("binary"):
             notes.append(f"{sql_type} pads shorter values with zero bytes")
-        elif sql_type.lower().startswith(("enum", "set")) and "?" in sql_type:
-            notes.append("a ? in a member may stand for an emoji; the column's collation decides which emoji match it")
-        elif sql_type.lower() in ("uuid", "inet4", "inet6"):
-            notes.append(f"{RESPELLED} unless they have the standard form of {sql_type}")
         if column.encoded.count and sql_type.lower() == "json":
             effect = "are decoded" if is_explicit else f"stay strings; --type '{column.name}=json' decodes them"
             notes.append(f"strings that hold an object or array ({column.encoded}) {effect}")
-    change = literals.change_for(sql_type)
     if kind in ("number", "date", "time"):
         notes += [f"read as NULL: {seen}" for seen in (column.missing, column.empty) if seen.count]
-    return ColumnPlan(column.name, sql_type, literal, tuple(f"{column.name}: {note}" for note in notes), change=change)
+    is_styled = kind == "number" and column.styled.count or kind == "date" and not column.has_iso_dates
+    verbatim = blocks.ANY if is_styled else literals.verbatim(sql_type, mark, column.kinds["date"].value)
+    return ColumnPlan(column.name, sql_type, literal, tuple(f"{column.name}: {note}" for note in notes), verbatim=verbatim)
 
 
 def _number_notes(column: Column, mark: str, given: Conventions, is_boolean: bool) -> Iterator[str]:
     either = column.marks.get("either_point")
     if either is not None and mark == "." and given.mark_for(column) is None and "point" not in column.marks:
         yield f"the point is read as a decimal point ({either}); --decimal , reads it as a thousands separator"
-    elif either is not None and mark == "." and given.mark_for(column) is None and column.marks["point"].count < either.count:
-        yield f"the point ({either}) is read as a decimal point, as in {column.marks['point']}"
     units = sorted(column.units - {""})
     if units:
         yield f"the unit {', '.join(map(repr, units))} is removed from the numbers"
-    forms = [column.marks.get(form) for form in (("comma", "either_comma", "either_point") if mark == "," else ("either_comma",))]
-    for seen in (column.negated if units else column.styled, column.accounting_zeros, *forms, column.exponent_code):
-        if seen is not None and seen.count:
-            with contextlib.suppress(ValueError):  # such a value is refused with its row
-                number = numbers.number(seen.value, mark)
-                yield f"{seen.value!r} is {number if len(number) < TEXT_CHARS else 'read as a number'} (line {seen.line})"
     if column.shortened.count:
         yield f"a spreadsheet may have shortened long numbers; their missing digits are stored as zeros ({column.shortened})"
     if column.kinds["truth"].count and (column.kinds["number"].count or not is_boolean):
@@ -246,27 +235,17 @@ def _number_notes(column: Column, mark: str, given: Conventions, is_boolean: boo
         yield f"leading zeros are removed from the numbers, with any text that their format adds ({column.code})"
     if column.uneven_zeros:
         yield f"values that differ only in trailing zeros, such as 3.1 and 3.10, become equal numbers ({column.uneven_zeros})"
-    if column.negative_zero.count:
-        yield f"-0 is stored as 0 ({column.negative_zero})"
 
 
 def _date_notes(column: Column, order: str, given: Conventions) -> Iterator[str]:
-    if len(column.notations) > 1:
-        examples = "; ".join(str(notation.seen) for notation in column.notations.values())
-        yield f"dates in several formats are all read as {dates.ORDERS[order]} ({examples})"
-    elif (dotted := column.notations.get(".")) and not dotted.day_first and given.order_for(column) is None:
-        yield f"dates with dots are read as {dates.ORDERS[order]} ({dotted.seen}); --dates chooses another order"
-    elif column.open_dates.count and given.order_for(column) is None:
+    if column.open_dates.count and given.order_for(column) is None:
         proof = f", the only order that fits {column.orders[order]}" if order in column.orders else ""
-        yield f"ambiguous dates ({column.open_dates}) are read as {dates.ORDERS[order]}{proof}"
-    if column.named_months.count and given.order_for(column) in (None, "mdy"):
-        first = "year" if order == "ymd" else "day"
-        yield f"the number before a month's name is read as the {first} ({column.named_months}); --dates chooses another order"
+        yield f"dates such as {column.open_dates.value} are read as {dates.ORDERS[order]}{proof}"
     if column.zoned.count:
         yield f"times are converted from their time zones to UTC ({column.zoned})"
     if column.short_years.count:
-        years = f"{given.first_year} to {given.first_year + 99}"
-        yield f"two-digit years are read as {years} ({column.short_years}); --first-year YEAR moves this range"
+        first = given.first_year or dates.FIRST_YEAR
+        yield f"two-digit years are read as {first} to {first + 99} ({column.short_years}); --first-year YEAR moves this range"
     if column.serial:
         example = f"{column.serial} is {dates.of_serial(column.serial, given.day_zero)}"
         yield f"numbers are read as spreadsheet date serials ({example}), rounded to the second"
@@ -277,7 +256,3 @@ def _text_notes(column: Column, formulas: bool) -> Iterator[str]:
         yield (f"the leading apostrophe that escapes spreadsheet formulas is removed ({column.formula}); --formulas keeps it")
     if column.error.count:
         yield f"spreadsheet errors are stored as text ({column.error})"
-    if column.nul_characters.count:
-        yield f"NUL characters are kept ({column.nul_characters}); the file may be binary, or need --encoding utf-16-le"
-    if column.hard_spaces.count:
-        yield f"no-break spaces are kept ({column.hard_spaces})"

@@ -8,18 +8,21 @@ from __future__ import annotations
 
 import json
 import re
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
 
-from fauna.importing.files import dates, numbers
-from fauna.importing.files.cells import Code, Document, JsonString, Number, Occurrences, Text
+from fauna.importing.files import blocks, dates, numbers
+from fauna.importing.files.cells import MISSING, Cells, Code, Document, JsonString, Number, Occurrences, Text
 
 RECENT_MAX: Final = 4096
+_THIS_YEAR: Final = datetime.now().year
+CACHED_MAX: Final = 1 << 14  # values of a column; the days of 45 years
+TEXT_SIZES: Final = (255, (1 << 14) - 1)  # the characters that always fit VARCHAR(255) and TEXT
+_SETTLED: Final = 100  # so many values show the kind of a column
 TEXT_CHARS: Final = 40  # a longer value that begins with no digit is a text
-MISSING: Final = frozenset({"null", "n/a", "na", "#n/a", "nan", "none", "nil", "-", "--", "?", "."})
-"""Markers that mean NULL in numeric, date and boolean columns."""
 TRUTH: Final = {"true": "1", "false": "0"}
 FORMULA_TEXT: Final = re.compile(
     r"'+[\s\x00-\x1f\x7f\ufeff\u200b-\u200f\u202a-\u202e\u2060-\u2069]*[=+\-@＝＋－＠]|'+[\t\r\n\x00]"
@@ -62,7 +65,7 @@ class Conventions:
     order: str | None = None
     marks: Mapping[str, str] = field(default_factory=dict)
     orders: Mapping[str, str] = field(default_factory=dict)
-    first_year: int = dates.FIRST_YEAR
+    first_year: int | None = None
     point: bool = False
     day_zero: datetime = dates.SERIAL_ZERO
 
@@ -87,12 +90,10 @@ class Notation:
     """The dates of a column that use the same separator.
 
     orders     the field orders in which all of these dates are valid
-    day_first  some date begins with a number that cannot be a month
     ambiguous  the dates whose value depends on the order
     """
 
     orders: frozenset[str] = frozenset(dates.ORDERS)
-    day_first: bool = False
     seen: Occurrences = field(default_factory=Occurrences)
     ambiguous: Occurrences = field(default_factory=Occurrences)
 
@@ -104,6 +105,8 @@ class Column:
     name: str
     is_unnamed: bool = False  # the name is a generated one
     is_existing: bool = False  # the table has this column already, so --type cannot change its type
+    may_be_text: bool = True  # no other type is required of it
+    is_declared_text: bool = False
     kinds: dict[str, Occurrences] = field(default_factory=lambda: {kind: Occurrences() for kind in _KINDS})
     missing: Occurrences = field(default_factory=Occurrences)
     empty: Occurrences = field(default_factory=Occurrences)  # strings without a visible character, as opposed to empty cells
@@ -117,21 +120,16 @@ class Column:
     encoded: Occurrences = field(default_factory=Occurrences)  # JSON strings that hold an object or array
     json_dates: Occurrences = field(default_factory=Occurrences)
     formula: Occurrences = field(default_factory=Occurrences)
-    nul_characters: Occurrences = field(default_factory=Occurrences)
-    hard_spaces: Occurrences = field(default_factory=Occurrences)
 
     # Numbers.
     marks: dict[str, Occurrences] = field(default_factory=dict)  # by the form of `numbers.FORMS`
     styled: Occurrences = field(default_factory=Occurrences)  # with a unit, a sign or other decoration
-    negated: Occurrences = field(default_factory=Occurrences)  # in parentheses, or with a trailing minus sign
-    accounting_zeros: Occurrences = field(default_factory=Occurrences)  # such as `$ -`
     units: set[str] = field(default_factory=set)
     bare: bool = False  # some numbers have no decoration
     whole: int = 0  # digits before the decimal mark; 1,234 and 1.234 are not counted here
     fraction: int = 0
     cents: bool = False  # a fraction other than .0
     beyond_double: Occurrences = field(default_factory=Occurrences)
-    negative_zero: Occurrences = field(default_factory=Occurrences)
     code: Occurrences = field(default_factory=Occurrences)  # digits that are no number: 007, 10.0.0.1
     plus: Occurrences = field(default_factory=Occurrences)  # +49 is a code, unless the column is `signed`
     signed: bool = False
@@ -151,8 +149,8 @@ class Column:
     open_orders: frozenset[str] = frozenset(dates.ORDERS)
     year_first: bool = False  # some date proves that the year comes first
     notations: dict[str, Notation] = field(default_factory=dict)  # by mark
-    named_months: Occurrences = field(default_factory=Occurrences)  # 24-Feb-01, whose day and year may be swapped
     short_years: Occurrences = field(default_factory=Occurrences)
+    future: dict[str, Occurrences] = field(default_factory=dict)  # two-digit years that would lie ahead, by order
     doubtful: Occurrences = field(default_factory=Occurrences)  # 10-11-12 and 10.11.12, which may be part numbers and versions
     versions: Occurrences = field(default_factory=Occurrences)  # 1.2.10
     year_versions: Occurrences = field(default_factory=Occurrences)  # 2024.1.2
@@ -163,26 +161,70 @@ class Column:
     digits: int = 0  # of fractions of a second
     no_seconds: Occurrences = field(default_factory=Occurrences)
 
-    def see(self, line: int, value: str) -> None:
+    @property
+    def is_text(self) -> bool:
+        """Return whether the column is stored as text, whatever values follow."""
+        is_code = bool(self.code.count and self.kinds["number"].count)
+        return self.may_be_text and (self.is_declared_text or is_code or self.count >= _SETTLED and self.kind() == "text")
+
+    @property
+    def has_iso_dates(self) -> bool:
+        return _ISO_DATE.fullmatch(self.kinds["date"].value) is not None
+
+    def usual(self) -> blocks.Usual:
+        """Return the values that are like those seen so far, and so cannot change the column's type."""
+        if self.is_text:
+            return blocks.Usual(chars=next(chars for chars in (*TEXT_SIZES, self.longest) if chars >= self.longest))
+        kind = self.kind() if self.count >= _SETTLED else ""
+        if kind == "date" and self.has_iso_dates:
+            zones = [*[""] * bool(self.unzoned.count), *[r"Z|\+00:00"] * bool(self.zoned.count)]
+            times = [*[""] * self.lacks_time, *[f"[ T]{blocks.clock(self.digits)}(?:{'|'.join(zones)})"] * self.has_time]
+            return blocks.Usual(f"{blocks.DAY}(?:{'|'.join(times)})")
+        if kind != "number" or self.styled.count or self.like_code or self.exponent_code.count:
+            return blocks.ANY
+        forms, fractions = [], []
+        for mark, name in ((".", "point"), (",", "comma")):
+            shown, scales = {".": r"\.", ",": "#"}[mark], self.scales.get(mark, ())
+            zeros = "" if mark in self.padded else rf"(?:(?<!0)|(?<={shown}0))"
+            if f"either_{name}" in self.marks:
+                forms.append(rf"[1-9][0-9]{{0,2}}{shown}[0-9]{{3}}{zeros}")
+            if name in self.marks and scales:
+                digits = f"[0-9]{{{1 if len(scales) > 1 else min(scales)},{max(scales)}}}+" if self.cents else "0"
+                fractions.append(shown + digits + zeros)
+        forms.insert(0, f"(?:[1-9][0-9]{{0,{max(self.whole - 1, 0)}}}+|0)(?:{'|'.join([*fractions, ''])})")
+        return blocks.Usual(f"-?+(?:{'|'.join(forms)})")
+
+    def see_all(self, cells: Cells | None, block: blocks.Block) -> None:
+        """See a column of a block, whose cells are None if they are the usual ones."""
+        if cells is None:
+            self.kinds[self.kind()].count += block.size
+        elif self.is_text:
+            self.longest = max(self.longest, max(map(len, filter(None, cells)), default=0))
+        else:
+            counts = Counter(cells)
+            places = (
+                {} if counts.keys() - {None} <= self.recent.keys() else dict(zip(cells[::-1], block.lines[::-1], strict=True))
+            )
+            for cell, count in counts.items():
+                if cell is not None:
+                    self.see(places.get(cell, 0), cell.replace('""', '"'), count)
+
+    def see(self, line: int, value: str, count: int = 1) -> None:
         key = value if type(value) is str else (type(value), value)
         seen = self.recent.get(key)
         if seen is not None:
-            seen.count += 1
+            seen.count += count
             return
-        if len(value) > self.longest:
-            self.longest = len(value)
-        if "\xa0" in value:
-            self.hard_spaces.add(line, value)
-        if "\0" in value and key is value:
-            self.nul_characters.add(line, value)
+        self.longest = max(self.longest, len(value))
         if not value or value.isspace():
             seen = self.empty
         else:
             seen = self._kind_of(line, value) if key is value else self._declared(line, value)
         seen.add(line, value)
+        seen.count += count - 1
         if not self.serial and len(value) >= 5 and value[5:6] in ("", ".", ",") and dates.is_serial(value):
             self.serial = value
-        if len(self.recent) < RECENT_MAX and len(value) < TEXT_CHARS:
+        if len(self.recent) < CACHED_MAX and len(value) < TEXT_CHARS:
             self.recent[key] = seen
 
     def _declared(self, line: int, value: str) -> Occurrences:
@@ -260,8 +302,6 @@ class Column:
         if fraction:
             self.fraction = max(self.fraction, len(fraction))
             self.cents = self.cents or fraction != "0"
-        if literal[0] == "-" and not literal.strip("-0."):
-            self.negative_zero.add(line, value)
         if not self.beyond_double.count and not numbers.fits_double(literal):
             self.beyond_double.add(line, value)
 
@@ -295,10 +335,6 @@ class Column:
             elif value[0] == "+":
                 self.signed = True
             self.styled.add(line, value)
-            if number.startswith("-") and not value.startswith("-"):
-                self.negated.add(line, value)
-            elif numbers.ACCOUNTING_ZERO.fullmatch(value):
-                self.accounting_zeros.add(line, value)
             self.units.add(unit)
             return self._number(line, number, match.lastgroup or "")
         padded = _LEADING_ZERO.fullmatch(value)
@@ -315,8 +351,9 @@ class Column:
         (self.zoned if moment.zoned else self.unzoned).add(line, value)
         if moment.short_year:
             self.short_years.add(line, value)
-            if not moment.mark and value[:2].isdigit():
-                self.named_months.add(line, value)
+            for order in moment.orders:
+                if moment.year(order) > _THIS_YEAR:
+                    self.future.setdefault(order, Occurrences()).add(line, value)
             if re.fullmatch(r"[0-9.-]+", value):
                 self.doubtful.add(line, value)
             if re.fullmatch(r"[0-9]\.[0-9.]+|[0-9]+\.[0-9]\.[0-9]+", value):
@@ -327,7 +364,6 @@ class Column:
             self.year_first = self.year_first or moment.proves_year_first
             notation = self.notations.setdefault(moment.mark, Notation())
             notation.orders &= frozenset(moment.orders)
-            notation.day_first = notation.day_first or moment.proves_day_first
             notation.seen.add(line, value)
             if moment.is_ambiguous:
                 notation.ambiguous.add(line, value)

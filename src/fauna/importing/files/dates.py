@@ -64,10 +64,10 @@ class ParsedDate:
         """Return whether the valid orders give different dates, which they do not for 01/01/2024."""
         return len(self.orders) > 1 and len({self._date(order, FIRST_YEAR) for order in self.orders}) > 1
 
-    @property
-    def proves_day_first(self) -> bool:
-        """Return whether the first of three numbers cannot be the month."""
-        return bool(self.mark) and int(self._match["a"]) > 12
+    def year(self, order: str) -> int:
+        """Return the year under the default range for two digits; 0 if the date is invalid in this order."""
+        day = self._date(order, FIRST_YEAR)
+        return day.year if day else 0
 
     @property
     def proves_year_first(self) -> bool:
@@ -77,7 +77,7 @@ class ParsedDate:
     def _possible(self) -> tuple[str, ...]:
         if self._match["a"] is None:
             return ("ymd",) if self.short_year and self._date("", FIRST_YEAR) is None else ("",)
-        orders = ("dmy",) if self._match["mark"] == "." else ("dmy", "mdy")  # with dots, the month does not go first
+        orders = ("dmy",) if self.mark == "." and self.short_year else ("dmy", "mdy")  # 1.13.20 is a version
         return (*orders, "ymd") if self.short_year and len(self._match["a"]) == 2 else orders
 
     def _date(self, order: str, first_year: int) -> date | None:
@@ -184,6 +184,11 @@ def clock(value: str) -> str | None:
         return _clock(match) if match is not None else None
     except ValueError:
         return None
+
+
+def duration_text(value: timedelta) -> str:
+    hours, rest = divmod(abs(value), timedelta(hours=1))
+    return f"{'-' if value < timedelta() else ''}{hours:02}:{str(rest)[2:]}"
 
 
 def compact(value: str) -> ParsedDate | None:

@@ -6,16 +6,16 @@ from spaces inside quotes.
 
 from __future__ import annotations
 
-import csv
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import islice
 from typing import Final
 
 from fauna.exporting.delimited import NULL
 from fauna.importing.files import numbers
+from fauna.importing.files.blocks import Block
 from fauna.importing.files.cells import Cells, LineRange, Malformed, Notices
 from fauna.link.exceptions import InterfaceError
 
@@ -45,6 +45,9 @@ _BARE_KEPT: Final = "backslashes outside quotes stay in the text; --backslashes 
 _CONTROLS: Final = r"\n, \t and the like are read as control characters; --backslashes keep leaves them in the text"
 _MIXED_QUOTES: Final = "quotes around cells are removed, although unquoted cells also contain quotes; --no-quotes keeps them all"
 _SPANS_LINES: Final = "a quoted cell spans several lines; --no-quotes reads quotes as ordinary characters"
+_LINE: Final = re.compile(r"[^\r\n]*+(?:\r\n?|\n|)")
+_RETRY_LINES: Final = 50
+Splitter = Callable[[str, int], tuple[Block | None, int]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,31 +57,54 @@ class Format:
     backslashes  one of `BACKSLASHES`
     guessed      `backslashes` was detected, so a cell that contradicts it stops the import
     has_sep_line  the first line names the delimiter (Excel's `sep=`)
-    quotes       False if quotes are ordinary characters
+    quotes       False if quotes are ordinary characters; None if the user has not said
     """
 
     delimiter: str
     backslashes: str = "plain"
     guessed: bool = False
     has_sep_line: bool = False
-    quotes: bool = True
+    quotes: bool | None = None
 
 
-def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Iterator[tuple[int, Cells | Malformed]]:
-    """Yield each row with the number of its first line.  Quoted cells may span lines; blank lines are skipped."""
-    last = 0
+class _Lines:
+    """Numbered lines, which can also be taken a block at a time."""
 
-    def counted() -> Iterator[tuple[int, str]]:
-        nonlocal last
-        for text in lines:
-            last += 1
-            yield last, text
+    def __init__(self, pieces: Iterable[str]) -> None:
+        self.last = 0
+        self._pieces = filter(None, pieces)
+        self._text, self._at = "", 0
 
-    numbered = counted()
+    def __iter__(self) -> _Lines:
+        return self
+
+    def __next__(self) -> tuple[int, str]:
+        if self._at == len(self._text):
+            self._text, self._at = next(self._pieces), 0
+        line = _LINE.match(self._text, self._at)
+        assert line is not None
+        self.last, self._at = self.last + 1, line.end()
+        return self.last, line[0]
+
+    def block(self, split: Splitter) -> Block | None:
+        text = self._text[self._at :] or next(self._pieces, "")
+        block, end = split(text, self.last + 1) if text else (None, 0)
+        self._text, self._at, self.last = text, end, self.last + (block.size if block else 0)
+        return block
+
+
+def rows(
+    pieces: Iterable[str], form: Format, name: str, notices: Notices, split: Splitter | None = None
+) -> Iterator[Block | tuple[int, Cells | Malformed]]:
+    """Yield each row with the number of its first line.  Quoted cells may span lines; blank lines are skipped.
+
+    split  takes a text and its first line; returns the block with which it begins, and its length
+    """
+    numbered = _Lines(pieces)
     if form.has_sep_line:
         next(numbered, None)
     blank = 0  # the first of the blank lines before this one, which count only if a row follows
-    is_wide = False
+    is_wide, next_block = False, SAMPLE_LINES
     quoting = _Quoting(form, notices)
     for number, line in numbered:
         if line.isspace() and form.delimiter not in line:
@@ -90,11 +116,11 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
             for empty in range(blank, number):
                 notices.add(EMPTY_ROWS, empty, "")
             blank = 0
-        if '"' in line and form.quotes or form.backslashes == "escape" and "\\" in line:
-            row = _simple(line, form) or _cell_by_cell(line, number, numbered, form, name, notices)
+        if '"' in line and form.quotes is not False or form.backslashes == "escape" and "\\" in line:
+            row = _cell_by_cell(line, number, numbered, form, name, notices)
             quoting.see(number, line, row)
             is_wide = is_wide or isinstance(row, list) and len(row) > 1
-            yield number if last == number else LineRange(number, last), row
+            yield number if numbered.last == number else LineRange(number, numbered.last), row
         else:
             cells = [_plain(cell, number, notices) for cell in line.rstrip("\r\n").split(form.delimiter)]
             is_wide = is_wide or len(cells) > 1
@@ -102,6 +128,11 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
                 yield number, cells
             else:
                 notices.add(EMPTY_ROWS, number, line.strip())
+        if split is not None and number >= next_block:
+            if block := numbered.block(split):
+                yield block
+            else:
+                next_block = number + _RETRY_LINES
     if blank and not is_wide:  # in a single column they may be NULLs
         for empty in range(blank, number + 1):
             notices.add(EMPTY_ROWS, empty, "")
@@ -113,7 +144,7 @@ class _Quoting:
     def __init__(self, form: Format, notices: Notices) -> None:
         self._cell = re.compile(rf'(?:^|{re.escape(form.delimiter)}) *"{_CONTENT[form.backslashes].pattern}"?')
         self._notices = notices
-        self._has_quoting = form.quotes
+        self._has_quoting = form.quotes is not False
         self._has_quoted = self._has_bare = False
 
     def see(self, number: int, line: str, row: Cells | Malformed) -> None:
@@ -125,25 +156,11 @@ class _Quoting:
             self._notices.add(_MIXED_QUOTES, number, line.strip())
 
 
-def _simple(line: str, form: Format) -> Cells | None:
-    """Split a line with Python's csv module if that gives the same cells.  This is the fast path for most lines."""
-    if form.backslashes != "plain" or '""' in line or NULL in line or line.count('"') % 2:
-        return None
-    try:
-        cells = next(csv.reader((line.rstrip("\r\n"),), delimiter=form.delimiter, strict=True))
-    except csv.Error:
-        return None
-    return [cell or None for cell in cells] if [cell.strip() for cell in cells] == cells else None
-
-
 def _plain(cell: str, number: int, notices: Notices) -> str | None:
     text = cell.strip()
     if len(text) != len(cell):
         notices.add(_TRIMMED, number, cell)
-    if text == NULL:
-        notices.add(f"{NULL} is read as NULL", number, text)
-        return None
-    return text or None
+    return None if text == NULL else text or None
 
 
 def _cell_by_cell(
@@ -155,12 +172,14 @@ def _cell_by_cell(
         start = at
         while line[start : start + 1] == " " != delimiter:
             start += 1
-        if form.quotes and line[start : start + 1] == '"':
+        if form.quotes is not False and line[start : start + 1] == '"':
             is_indented = start > at
             cell, line, at = _quoted(line, start + 1, number, more, form, name)
             cell = _decoded(cell, number, form, name, notices)
             cells.append(cell)
-            if ("\n" in cell or "\r" in cell) and _may_be_rows(cell, delimiter):
+            if form.quotes is None and _may_be_rows(cell, delimiter, len(cells) - 1, line[at:]):
+                if delimiter == "\t":  # such files rarely have quoting
+                    return Malformed("a quoted cell has lines that may be rows: give --quotes or --no-quotes")
                 notices.add(_SPANS_LINES, number, cell)
             end = line.find(delimiter, at)
             between = line[at : end if end >= 0 else len(line)]
@@ -209,9 +228,10 @@ def _unescaped(cell: str, number: int, notices: Notices) -> str | None:
     return found and _BARE_ESCAPE.sub(lambda escape: _ESCAPED.get(escape[1], escape[1]), found)
 
 
-def _may_be_rows(cell: str, delimiter: str) -> bool:
-    """Check whether a cell of several lines may be rows between two inch marks.  TSV files rarely have quoting."""
-    return delimiter == "\t" or all(delimiter in line for line in cell.splitlines()[1:])
+def _may_be_rows(cell: str, delimiter: str, before: int, rest: str) -> bool:
+    """Check whether a cell's lines would have equally many cells if its quotes were inch marks."""
+    lines = f"{delimiter * before}{cell}{rest}".splitlines()
+    return len(lines) > 1 and delimiter in cell and len({line.count(delimiter) for line in lines}) == 1
 
 
 def _quoted(line: str, at: int, number: int, more: Iterator[tuple[int, str]], form: Format, name: str) -> tuple[str, str, int]:
@@ -254,14 +274,18 @@ def _decoded(cell: str, number: int, form: Format, name: str, notices: Notices) 
 
 
 def recognised(
-    lines: Iterable[str], name: str, delimiter: str | None = None, *, quotes: bool = True, backslashes: str | None = None
+    lines: Iterable[str], name: str, delimiter: str | None = None, *, quotes: bool | None = None, backslashes: str | None = None
 ) -> Format:
     """Detect the file's dialect from its first lines.  `delimiter`, `quotes` and `backslashes` are the user's overrides."""
     sample = list(islice(lines, SAMPLE_LINES))
     first = _SEPARATOR_LINE.match(sample[0]) if sample else None
     if first:
         return _with_backslashes(sample[1:], Format(delimiter or first[1], quotes=quotes), name, backslashes, has_sep_line=True)
-    if delimiter is not None and len(delimiter) != 1 and (not delimiter or quotes and any('"' in line for line in sample)):
+    if (
+        delimiter is not None
+        and len(delimiter) != 1
+        and (not delimiter or quotes is not False and any('"' in line for line in sample))
+    ):
         raise InterfaceError(0, f"--delimiter must be one character, not {delimiter!r}")
     if delimiter is None and _is_one_column_of_tsv(sample, name):
         delimiter = "\t"
@@ -319,8 +343,8 @@ def _with_backslashes(sample: list[str], form: Format, name: str, given: str | N
 def _sampled(sample: list[str], form: Format, name: str) -> Iterator[Cells | Malformed]:
     """Yield the rows of a sample, whose last row may be truncated."""
     try:
-        for _, cells in rows(sample, replace(form, has_sep_line=False, guessed=False), name, Notices()):
-            yield cells
+        found = rows(sample, replace(form, has_sep_line=False, guessed=False), name, Notices())
+        yield from (row[1] for row in found if isinstance(row, tuple))
     except InterfaceError:
         yield Malformed("")
 

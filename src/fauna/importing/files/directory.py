@@ -13,7 +13,7 @@ from urllib.parse import unquote
 from fauna.exporting.tables import DELIMITER_COMMENT, FORMULAS_COMMENT, SCHEMA, SIZE_COMMENT
 from fauna.importing import dump
 from fauna.importing.empty_database import Databases
-from fauna.importing.files.column_plans import COMPUTED, RESPELLED
+from fauna.importing.files.column_plans import COMPUTED
 from fauna.importing.files.columns import Conventions
 from fauna.importing.report import Report
 from fauna.importing.session_zone import set_zone, zone_of
@@ -22,7 +22,7 @@ from fauna.importing.target import orphan_notes
 from fauna.link.exceptions import InterfaceError
 from fauna.link.interface import Link
 
-_FORMS: Final = {"csv": ",", "tsv": "\t", "json": None, "jsonl": None}
+_FORMS: Final = {"csv": ",", "tsv": "\t", "json": None, "jsonl": None, "parquet": None}
 _CREATED: Final = re.compile(r"^CREATE TABLE `((?:[^`]|``)+)`", re.MULTILINE)
 _SPLIT_WRONGLY: Final = re.compile(r"no column of the file|expected \d+ cells")
 _SKIPS_TABLE: Final = re.compile(r"; --skip-bad leaves out the table[\w ]*")  # true only of a dump
@@ -52,7 +52,7 @@ def import_directory(
     report = Report(name, "an exported directory", into)
     exact = TableOptions(
         "utf-8-sig", ",", header=1, conventions=Conventions(".", "ymd"), sums=True, add=True, formulas=formulas,
-        rounds=rounds, skip_bad=skip_bad,
+        rounds=rounds, skip_bad=skip_bad, quotes=True,
     )  # fmt: skip
 
     def define(*, triggers: bool) -> None:
@@ -78,6 +78,7 @@ def import_directory(
         for number, path in enumerate(files):
             usual = _FORMS[path.suffix[1:]]
             options = replace(exact, delimiter=usual and (delimiter or usual), backslashes=usual and "plain")
+            options = replace(options, encoding=None) if path.suffix == ".parquet" else options
             progress(number / len(files), path.name)
             try:
                 done = import_table(link, path, str(path), (into, unquote(path.stem)), options, lambda done, what: None)
@@ -85,9 +86,7 @@ def import_directory(
                 hint = "; if the export had --delimiter, give it again" * bool(_SPLIT_WRONGLY.search(problem.message))
                 raise InterfaceError(problem.errno, problem.message + hint) from None
             report.tables += done.tables
-            report.notes += [
-                f"{path.name}: {note}" for note in done.notes if not (note.endswith(COMPUTED) or RESPELLED in note and not edits)
-            ]
+            report.notes += [f"{path.name}: {note}" for note in done.notes if not note.endswith(COMPUTED)]
             report.left_out += [f"{path.name}: {what}" for what in done.left_out]
         if edits or rounds or report.left_out:
             report.notes += orphan_notes(link, into, _tables_of(script))

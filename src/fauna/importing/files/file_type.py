@@ -11,7 +11,7 @@ from fauna.importing.files.workbook import is_workbook
 
 HEAD_BYTES: Final = 4096
 _SQLITE: Final = b"SQLite format 3\0"
-_TABLE_NAMES: Final = frozenset({"csv", "tsv", "tab", "txt", "json", "jsonl", "ndjson"})
+_TABLE_NAMES: Final = frozenset({"csv", "tsv", "tab", "txt", "json", "jsonl", "ndjson", "parquet"})
 _STATEMENT: Final = re.compile(
     r"\ufeff?(?:\s|--.*[\r\n]|/\*[\s\S]*?\*/;?|#.*[\r\n])*"
     r"(?:CREATE|INSERT|SET|DROP|USE|BEGIN|START|REPLACE|LOCK|ALTER|DELIMITER|PRAGMA)\s+[\w`@'\"]", re.IGNORECASE,

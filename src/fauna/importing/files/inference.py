@@ -11,9 +11,8 @@ from collections.abc import Container, Iterator
 from typing import Final
 
 from fauna.importing.files import dates, numbers
-from fauna.importing.files.columns import AmbiguousInput, Column, Conventions
+from fauna.importing.files.columns import TEXT_SIZES, AmbiguousInput, Column, Conventions
 
-VARCHAR_CHARS: Final = 255
 SECOND_DIGITS: Final = 6
 _INT_DIGITS, _BIGINT_DIGITS, _DECIMAL_DIGITS, _DECIMAL_SCALE = 9, 18, 65, 30
 _NAMED_AS_VERSION: Final = re.compile(r"(?:^|[\W_])(?:version|release)|版本", re.IGNORECASE)
@@ -90,9 +89,7 @@ def _doubts_about_numbers(column: Column, given: Conventions, convert: str) -> I
 
 
 def text_type(chars: int) -> str:
-    if chars <= VARCHAR_CHARS:
-        return f"VARCHAR({VARCHAR_CHARS})"
-    return "TEXT" if chars * 4 < 1 << 16 else "LONGTEXT"
+    return "VARCHAR(255)" if chars <= TEXT_SIZES[0] else "TEXT" if chars <= TEXT_SIZES[1] else "LONGTEXT"
 
 
 def _marks_shown(column: Column) -> dict[str, str]:
@@ -151,6 +148,22 @@ def check_serials(column: Column, given: Conventions) -> None:
             f"{column.name} has numbers such as {seen.value} (line {seen.line}), as spreadsheets store dates; this would be "
             f"{dates.of_serial(seen.value, given.day_zero)}: --type '{column.name}=date' reads them as dates, "
             f"--type '{column.name}=number' keeps them as numbers"
+        )
+
+
+def check_zeros(column: Column) -> None:
+    if seen := column.uneven_zeros:
+        raise AmbiguousInput(
+            f"{column.name} may have versions, in which 3.10 is not 3.1 ({seen}): {as_text(column)}, "
+            f"--type '{column.name}=number' as numbers"
+        )
+
+
+def check_century(column: Column, order: str, given: Conventions) -> None:
+    if given.first_year is None and (seen := column.future.get(order) or order != "ymd" and column.future.get("")):
+        raise AmbiguousInput(
+            f"{column.name} has two-digit years that may be past or future ({seen}): give the earliest possible year, "
+            f"such as --first-year 1930 or --first-year {dates.FIRST_YEAR}"
         )
 
 

@@ -6,18 +6,19 @@ import re
 from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
+from itertools import pairwise
 from typing import Final
 
 from fauna.catalog.literals import NAME_MAX
 from fauna.importing.files import dates, numbers
-from fauna.importing.files.cells import Cells, Document, Malformed
-from fauna.importing.files.columns import MISSING
+from fauna.importing.files.cells import MISSING, Cells, Document, Malformed
 from fauna.link.exceptions import InterfaceError
 
 COLUMNS_MAX: Final = 4096
 _EMPTY_COLUMNS_MAX: Final = 16  # a spreadsheet may pad its rows to thousands of cells
 _WORD_VALUES: Final = MISSING | {"inf", "-inf", "infinity", "-infinity"}
 _FENCE: Final = "`" * 3
+_SIGNS_OF_DATA: Final = (re.compile(r"\d"), re.compile(r"@|://|^[\[{]"))
 _COMMENT: Final = re.compile(r"# (?!of )")
 
 
@@ -32,7 +33,7 @@ class Layout:
     fenced   the table is inside a Markdown code fence
     renamed  the names that had to be changed, each as `old is new`
     written  the names exactly as the file has them
-    dubious  a name in a detected header that may be a value instead, such as a year
+    dubious  the detected header may be a row instead
     """
 
     names: tuple[str, ...]
@@ -42,7 +43,7 @@ class Layout:
     fenced: bool = False
     renamed: tuple[str, ...] = ()
     written: tuple[str, ...] = ()
-    dubious: str = ""
+    dubious: bool = False
 
     @property
     def width(self) -> int:
@@ -74,10 +75,7 @@ class Layout:
             f"without a comment sign: {'; '.join(self.renamed)}; options use the new names and ignore letter case"
         )
         fences = f"lines that begin with {_FENCE} are left out as Markdown code fences"
-        dubious = (
-            f"line {self.header} is read as the header, but {self.dubious!r} may be a value; --no-header imports it as a row"
-        )
-        notes = {above: self.above, renamed: self.renamed, fences: self.fenced, dubious: self.dubious}
+        notes = {above: self.above, renamed: self.renamed, fences: self.fenced}
         return [note for note, applies in notes.items() if applies]
 
 
@@ -128,12 +126,12 @@ def recognised(sample: Numbered, name: str, *, header: bool | int | None = None,
         if width > 1:  # an unnamed last column that is empty so far may have values later
             width = max(width, min(width + _EMPTY_COLUMNS_MAX, *(len(row) for _, row in full[top:])))
         given = [*cells, *[None] * width][:width]
+        dubious = header is None and not rows.differs_from_rows(top)
         if not _is_comment(given):
-            dubious = rows.dubious_name(top) if header is None else ""
             return replace(named(given, line, first, above, fenced), dubious=dubious)
         found = named([_COMMENT.sub("", given[0] or "", 1), *given[1:]], line, first, above, fenced)
         renamed = f"{given[0]!r} is {found.names[0]}"
-        return replace(found, renamed=(renamed, *found.renamed), written=(str(given[0]), *found.written[1:]))
+        return replace(found, renamed=(renamed, *found.renamed), written=(str(given[0]), *found.written[1:]), dubious=dubious)
     rows.check_titles(top)
     usual_cells = Counter(len(row) for _, row in full[top:]).most_common(1)[0][0]  # a longer row is malformed
     width = min(max(filled(row) for _, row in full[top:]), usual_cells)
@@ -234,19 +232,27 @@ class _Rows:
     def _below(self, index: int, place: int) -> list[str]:
         return [cell for row in self._rows[index + 1 :] if place < len(row) and (cell := row[place])]
 
-    def dubious_name(self, index: int) -> str:
-        """Return a cell of a header that may be a value: one that looks like it, or any if the rows below are also text."""
+    def differs_from_rows(self, index: int) -> bool:
+        """Return whether a row of names cannot be a row of data, because a word lacks what the values below it have."""
         cells = self._rows[index]
-        found = [cell for cell in cells if cell and (cell[0].isdigit() or _shape(cell) or cell.lower() in _WORD_VALUES)]
-        if not self._is_certain_header(index):
-            found += filter(None, cells)
-        return next(iter(found), "")
+        is_lower = not any(cell[0].isupper() for cell in cells if cell)
+        for place, cell in enumerate(cells):
+            below = [each for each in self._below(index, place) if each.lower() not in _WORD_VALUES]
+            if not cell or not below or cell.lower() in _WORD_VALUES or _shape(cell) or cell[0].isdigit():
+                continue
+            values = sum(_is_value(each) or _shape(each) is not None for each in below)
+            if values * 2 > len(below) or is_lower and all(each[0].isupper() for each in below):
+                return True
+            if any(not sign.search(cell) and all(map(sign.search, below)) for sign in _SIGNS_OF_DATA):
+                return True
+        years = [int(cell) for cell in cells if cell and _shape(cell) == "year"]
+        return _is_numbered(cells) or len(years) > 1 and all(one + 1 == other for one, other in pairwise(years))
 
     def are_names(self, index: int) -> bool:
         cells = self._rows[index]
         if self._no_header or any(isinstance(cell, Document) for cell in cells):
             return False
-        if len(cells) > 1 and cells == [None, *map(str, range(len(cells) - 1))]:  # pandas numbers unnamed columns
+        if _is_numbered(cells):
             return True
         for place, cell in enumerate(cells):
             if not cell:
@@ -259,6 +265,11 @@ class _Rows:
             if cells.count(cell) > 1 and cell in self._below(index, place):
                 return False
         return True
+
+
+def _is_numbered(cells: Cells) -> bool:
+    """Return whether the row is the header that pandas writes for unnamed columns."""
+    return len(cells) > 1 and cells == [None, *map(str, range(len(cells) - 1))]
 
 
 def _count(cells: Cells) -> int:

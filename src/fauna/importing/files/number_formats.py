@@ -1,4 +1,4 @@
-"""Number formats of workbook cells: the leading zeros, units and kinds of dates that they show."""
+"""Number formats of workbook cells: the leading zeros and kinds of dates that they show."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import operator
 import re
 from decimal import Decimal
 from functools import lru_cache
-from typing import Final, NamedTuple
+from typing import Final
 
 LOCAL_DATE_IDS: Final = frozenset({*range(27, 37), *range(50, 59), *range(71, 82)})
 """The built-in date and time formats of Chinese, Japanese, Korean and Thai Excel, which a workbook does not spell out."""
@@ -20,28 +20,9 @@ _OF_QUANTITIES: Final = frozenset("%Ee?@")  # percentages, exponents, fractions;
 _NO_GROUPING: Final = re.compile(r",(?![0#]{3})")  # such a comma scales the number
 _FRACTION: Final = re.compile(r"[^0]*0(?:\.[0#]+|,[0#]{1,2})[^0#]*")  # with a literal mark, it scales the number
 _CURRENCY_SIGN: Final = re.compile(r"[$¢£¥\u20a0-\u20cf]")
-_LAYOUT: Final = "0123456789 \xa0\u202f()+-.,/:"  # escaped characters that group digits or show a sign
-_SYMBOL: Final = re.compile(r"[$'<>~]|[^\x00-\x7f\s]")
-_ZONE_OR_WORD: Final = re.compile(r"[0-9]|[A-Za-z]{2}")
-_UNQUOTED_ZONE: Final = re.compile(r"[-+][0-9][0-9:]*|\b(?:UTC|[A-Z]{2,3}T|MES?Z)\b")
 _CURRENCY: Final = re.compile(r"\[\$([^\]-]+)(?:-([^\]]*))?\]")
-_ONE_CURRENCY: Final = re.compile(r"€|[A-Z]{3}")
 _DIGITS: Final = re.compile(r"#|0\.0|\A[^A-Za-z]*0(?: *[A-Za-z]|\Z)")
 _WORDS: Final = re.compile(r"(?i)(?!.*(?:yy|dd|hh|mmm))(?=.*[cfiklnoruvwx])(?:[^\W\d_]| )+")  # such as Standard or Padrão
-_LOCALE_DIGITS: Final = 4  # the digits before these choose a calendar and numerals
-
-
-class Unit(NamedTuple):
-    """The currency or text beside a number. `locale` tells apart currencies that share a symbol, and is "" if unknown."""
-
-    symbol: str
-    locale: str
-
-    def differs(self, other: Unit) -> bool:
-        return self.symbol != other.symbol or bool(self.locale and other.locale and self.locale != other.locale)
-
-    def __str__(self) -> str:
-        return f"{self.symbol}-{self.locale}" if self.locale else self.symbol
 
 
 @lru_cache(maxsize=256)
@@ -54,54 +35,6 @@ def _sections(number_format: str) -> tuple[tuple[str, ...], ...]:
         else:
             sections[-1].append("0" if token.lower() == "general" else token)
     return tuple(map(tuple, sections))
-
-
-@lru_cache(maxsize=256)
-def unit_of(number_format: str) -> Unit:
-    """Return the unit that a format shows beside a positive number."""
-    symbol = locale = ""
-    tokens = _sections(number_format)[0]
-    for token, following in zip(tokens, (*tokens[1:], ""), strict=False):
-        if currency := _CURRENCY.fullmatch(token):
-            symbol += currency[1]
-            locale = "" if _ONE_CURRENCY.fullmatch(currency[1]) else currency[2] or ""
-        elif token[0] == '"' or token[0] == "\\" and token[-1] not in _LAYOUT or len(token) == 1 and _SYMBOL.match(token):
-            symbol += _literal(token)
-        elif token.isalpha() and not (token in "Ee" and following in ("+", "-")):
-            symbol += token
-    if re.fullmatch(r"[0-9A-Fa-f]+", locale):
-        locale = locale[-_LOCALE_DIGITS:].lstrip("0").upper()
-    return Unit(symbol.strip(), locale)
-
-
-def section_of(value: float, number_format: str) -> str:
-    """Return the section that shows a number's unit.  The usual section for zero, a dash, has none."""
-    if (chosen := conditional_section(value, number_format)) is not None:
-        return chosen
-    sections = _sections(number_format)
-    if value > 0 or len(sections) < (2 if value else 3):
-        return number_format
-    own = "".join(sections[1 if value else 2])
-    return own if any(map(str.isalpha, unit_of(own).symbol.removeprefix(unit_of(number_format).symbol))) else number_format
-
-
-@lru_cache(maxsize=256)
-def text_beside_time(number_format: str) -> str:
-    """Return the words or digits, such as a time zone, that a date or time format adds to its value; "" if it adds none."""
-    literals = [_literal(token) if token[0] in '"\\' else " " for token in _sections(number_format)[0]]
-    words = [word for word in "".join(literals).split() if _ZONE_OR_WORD.search(word)]
-    return " ".join(words or _UNQUOTED_ZONE.findall("".join(map(_literal, _sections(number_format)[0]))))
-
-
-@lru_cache(maxsize=256)
-def added_text(number_format: str, *, of_text: bool) -> str:
-    """Return what a format adds to a string, or the sign and digits that it adds to a positive number."""
-    sections = _sections(number_format)
-    if of_text:
-        return "".join(_literal(token) for token in sections[-1] if token != "@").strip() if "@" in sections[-1] else ""
-    if _pads(sections[0]) or "/" in sections[0]:
-        return ""
-    return "".join(re.findall(r"[1-9]|\A[-(]|-\Z", "".join(map(_literal, sections[0])).strip()))
 
 
 def has_digits(number_format: str) -> bool:
@@ -143,7 +76,7 @@ def code_text(value: Decimal, number_format: str) -> str | None:
     """Return a number as its format shows it, if that format is one for codes with leading zeros; else None.
 
     Decimals that the format hides are kept."""
-    if value < 0 or not _may_pad(number_format):
+    if value < 0 or not any(map(_pads, _sections(number_format))):
         return None
     tokens = _section_for(value, _sections(number_format))
     if not _pads(tokens):
@@ -156,11 +89,6 @@ def code_text(value: Decimal, number_format: str) -> str | None:
         return f"{digits}.{decimals}".rstrip(".") if digits != whole else None
     shown = _filled(tokens, whole.lstrip("0")).strip()
     return shown if shown != whole else None
-
-
-@lru_cache(maxsize=256)
-def _may_pad(number_format: str) -> bool:
-    return any(_pads(tokens) for tokens in _sections(number_format))
 
 
 @lru_cache(maxsize=256)

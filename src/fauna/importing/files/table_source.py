@@ -11,10 +11,12 @@ from itertools import islice
 from pathlib import Path
 from typing import Final
 
-from fauna.importing.files import dates, delimited, json_rows, layout, workbook
+from fauna.importing.files import blocks, dates, delimited, json_rows, layout, parquet, workbook
+from fauna.importing.files.blocks import Block
 from fauna.importing.files.cells import Cells, LineRange, Malformed, Notices
 from fauna.importing.files.delimited import DELIMITERS
-from fauna.importing.files.text_file import TextFile, text_file
+from fauna.importing.files.options import TableOptions
+from fauna.importing.files.text_file import TextFile, doubts_about_encoding, text_file
 from fauna.link.exceptions import InterfaceError
 
 SAMPLE_ROWS: Final = 200
@@ -24,37 +26,8 @@ _SHORT_HEADER: Final = (
     "pandas can write them, the columns are shifted: add a name for it to the header"
 )
 BadRowCallback = Callable[[int, str], None]
-Read = Callable[[Notices], Iterator[tuple[int, Cells | Malformed]]]
-
-
-@dataclass(frozen=True, slots=True)
-class SourceOptions:
-    """The user's options for a file's format.  None means that the setting is detected.
-
-    header       whether there is a header row, or its line number
-    skipped      lines whose rows are skipped
-    sheet        the sheet of a workbook
-    rows         the member of a JSON object that holds the rows
-    quotes       False if quotes are ordinary characters
-    backslashes  one of `delimited.BACKSLASHES`
-    """
-
-    encoding: str | None = None
-    delimiter: str | None = None
-    header: bool | int | None = None
-    skipped: frozenset[int] = frozenset()
-    sheet: str | None = None
-    rows: str | None = None
-    quotes: bool = True
-    backslashes: str | None = None
-
-    def unused(self, form: str, *used: str) -> tuple[str, ...]:
-        """Return notes on the format-specific options other than `used`."""
-        given = {
-            "--encoding": self.encoding, "--delimiter": self.delimiter, "--no-quotes": not self.quotes,
-            "--backslashes": self.backslashes, "--sheet": self.sheet, "--rows": self.rows,
-        }  # fmt: skip
-        return tuple(f"{option} does not apply to {form}" for option, value in given.items() if value and option not in used)
+Wanted = Callable[[], tuple[blocks.Usual, ...]]
+Read = Callable[[Notices, Wanted | None], Iterator[Block | tuple[int, Cells | Malformed]]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +46,7 @@ class TableSource:
     sparse      a row may omit any column, as a JSON object does
     is_json     numbers in its strings have decimal points, unless a value shows otherwise
     ignored     the places of the columns that are not imported
+    types       the types of all columns, if the file declares them
     """
 
     name: str
@@ -89,6 +63,7 @@ class TableSource:
     sparse: bool = False
     is_json: bool = False
     ignored: frozenset[int] = frozenset()
+    types: tuple[str, ...] = ()
 
     def widened(self, width: int) -> TableSource:
         """Add empty columns to a sheet without a header, because a workbook does not store those at the end of its rows."""
@@ -97,11 +72,15 @@ class TableSource:
         note = f"the sheet has values in {self.layout.width} columns and the table has {width}; the others are read as empty"
         return replace(self, layout=replace(self.layout, names=layout.named([None] * width).names), notes=(*self.notes, note))
 
-    def rows(self, bad: BadRowCallback, notices: Notices) -> Iterator[tuple[int, Cells]]:
-        """Yield the rows that have the table's width, and report the others to `bad`."""
+    def rows(self, bad: BadRowCallback, notices: Notices, wanted: Wanted) -> Iterator[Block | tuple[int, Cells]]:
+        """Yield the rows that have the table's width, and report the others to `bad`.  Blocks have `wanted` cells."""
         width, first, skipped, fenced = self.layout.width, self.layout.first, self.skipped, self.layout.fenced
         header_cells = width
-        for line, cells in self.read(notices):
+        for found in self.read(notices, wanted):
+            if isinstance(found, Block):
+                yield found
+                continue
+            line, cells = found
             if line == self.layout.header and not isinstance(cells, Malformed):
                 header_cells = len(cells)
             if skipped and isinstance(line, LineRange):
@@ -153,7 +132,9 @@ class TableSource:
             )  # fmt: skip
 
 
-def opened(path: Path, name: str, options: SourceOptions) -> TableSource:
+def opened(path: Path, name: str, options: TableOptions) -> TableSource:
+    if parquet.is_parquet(path):
+        return _parquet(path, name, options)
     if workbook.is_workbook(path):
         source = _sheet(workbook.Sheet(path, name, options.sheet), name, options)
         return replace(source, notes=options.unused("a workbook", "--sheet"))
@@ -163,57 +144,84 @@ def opened(path: Path, name: str, options: SourceOptions) -> TableSource:
             0, f"{name}: this is HTML or XML; save the table as CSV or .xlsx, or read it as text with --delimiter"
         )
     source = _json(file, options) if options.delimiter is None and json_rows.is_json(file) else _delimited(file, options)
-    encoding = {"encoding": f"{file.encoding} ({file.why})" if file.why else file.encoding}
-    return replace(source, recognised=encoding | source.recognised, notes=(*source.notes, *file.doubts))
+    notes = (*source.notes, *doubts_about_encoding(path, name, options.encoding or "utf-8"))
+    return replace(source, recognised={"encoding": file.encoding} | source.recognised, notes=notes)
 
 
-def _sheet(sheet: workbook.Sheet, name: str, options: SourceOptions) -> TableSource:
-    def padded(notices: Notices) -> Iterator[tuple[int, Cells | Malformed]]:
+def _parquet(path: Path, name: str, options: TableOptions) -> TableSource:
+    def read(notices: Notices, _: Wanted | None) -> Iterator[Block | tuple[int, Cells]]:
+        for found in parquet.rows(path, name):
+            yield from found.rows() if options.skipped else [found]
+
+    columns = parquet.columns(path, name)
+    return TableSource(
+        name, read, layout.named([column for column, _ in columns]), {"form": "Parquet"}, declares=True, skipped=options.skipped,
+        notes=options.unused("Parquet"), types=tuple(sql_type for _, sql_type in columns),
+    )  # fmt: skip
+
+
+def _sheet(sheet: workbook.Sheet, name: str, options: TableOptions) -> TableSource:
+    def padded(notices: Notices, _: Wanted | None) -> Iterator[tuple[int, Cells | Malformed]]:
         return ((line, _padded(cells, width)) for line, cells in sheet.rows(notices))
 
     width = max((layout.filled(cells) for _, cells in islice(sheet.rows(Notices()), SAMPLE_ROWS)), default=0)
     others = (f"the sheet {other}; --sheet NAME imports it" for other in sheet.others)
     source = _laid_out(name, padded, {"sheet": sheet.name}, options)
-    return replace(source, declares=True, cut_short=True, left_out=(*others, *sheet.attachments), day_zero=sheet.day_zero)
+    return replace(source, declares=True, cut_short=True, left_out=tuple(others), day_zero=sheet.day_zero)
 
 
 def _padded(cells: Cells | Malformed, width: int) -> Cells | Malformed:
     return cells if isinstance(cells, Malformed) else cells + [None] * (width - len(cells))
 
 
-def _json(file: TextFile, options: SourceOptions) -> TableSource:
+def _json(file: TextFile, options: TableOptions) -> TableSource:
     notes = options.unused("JSON", "--encoding", "--rows")
     records = json_rows.Records(file, options.rows)
     described = {"form": "JSON"} | ({"rows": records.path} if records.path else {})
     if records.arrays:
-        source = _laid_out(file.name, partial(records.rows, None), described, options, titles=False)
-        if options.header is None and source.layout.header:
-            notes += ("the first array is read as the column names; --no-header imports it as a row",)
+        source = _laid_out(file.name, lambda notices, _: records.rows(None, notices), described, options, titles=False)
     else:
         if options.header not in (None, True):
             notes += ("--no-header and --header-line do not apply to JSON objects",)
         names = records.names()
         source = TableSource(
-            file.name, partial(records.rows, names), layout.named(list(names)), described, skipped=options.skipped
+            file.name,
+            lambda notices, _: records.rows(names, notices),
+            layout.named(list(names)),
+            described,
+            skipped=options.skipped,
         )
     return replace(source, declares=True, is_json=True, sparse=not records.arrays, left_out=tuple(records.left_out), notes=notes)
 
 
-def _delimited(file: TextFile, options: SourceOptions) -> TableSource:
+def _delimited(file: TextFile, options: TableOptions) -> TableSource:
     notes = options.unused("delimited text", "--encoding", "--delimiter", "--no-quotes", "--backslashes")
     form = delimited.recognised(
         file.lines(), file.name, options.delimiter, quotes=options.quotes, backslashes=options.backslashes
     )
-    source = _laid_out(file.name, lambda notices: delimited.rows(file.lines(), form, file.name, notices), {}, options)
+    source = _laid_out(file.name, lambda notices, _: delimited.rows(file.pieces(), form, file.name, notices), {}, options)
     if source.layout.width > 1:
         source.recognised["delimiter"] = DELIMITERS.get(form.delimiter, form.delimiter)
     if form.backslashes == "escape":
         source.recognised["escapes"] = "backslashes"
-    return replace(source, quotes_all=form.quotes and delimited.quotes_all(file.lines(), form), notes=notes)
+    quotes_all, table = form.quotes is not False and delimited.quotes_all(file.lines(), form), source.layout
+
+    last_skipped = max(options.skipped, default=0)
+
+    def split(wanted: Wanted, text: str, line: int) -> tuple[Block | None, int]:
+        is_odd = form.backslashes != "plain" and "\\" in text
+        if is_odd or line <= max(table.first, last_skipped) or table.fenced or form.delimiter not in DELIMITERS:
+            return None, 0
+        return blocks.split(text, line, wanted(), form.delimiter, quotes=form.quotes is not False, quotes_all=quotes_all)
+
+    def read(notices: Notices, wanted: Wanted | None) -> Iterator[Block | tuple[int, Cells | Malformed]]:
+        return delimited.rows(file.pieces(), form, file.name, notices, partial(split, wanted) if wanted else None)
+
+    return replace(source, read=read, quotes_all=quotes_all, notes=notes)
 
 
-def _laid_out(name: str, read: Read, described: dict[str, str], options: SourceOptions, *, titles: bool = True) -> TableSource:
-    rows = (row for row in read(Notices()) if row[0] not in options.skipped)
+def _laid_out(name: str, read: Read, described: dict[str, str], options: TableOptions, *, titles: bool = True) -> TableSource:
+    rows = (row for row in read(Notices(), None) if isinstance(row, tuple) and row[0] not in options.skipped)
     found = layout.recognised(list(islice(rows, SAMPLE_ROWS + (options.header or 0))), name, header=options.header, titles=titles)
     described["header"] = f"line {found.header}" if found.header else "none"
     return TableSource(name, read, found, described, skipped=options.skipped)

@@ -12,13 +12,12 @@ from contextlib import contextmanager
 from datetime import datetime, time, timedelta
 from decimal import Decimal
 from functools import cached_property
-from pathlib import Path, PurePosixPath
-from typing import IO, Any, Final
+from pathlib import Path
+from typing import Any, Final
 
 from fauna.importing.files import dates, number_formats
 from fauna.importing.files.cells import Cells, Code, Malformed, Notices, Number, Text
 from fauna.importing.files.delimited import EMPTY_ROWS
-from fauna.importing.files.number_formats import Unit
 from fauna.importing.files.sheet_cells import UNCALCULATED, InvalidSheet, LongNumber, RangeFormula, stored_book, stored_rows
 from fauna.link.exceptions import InterfaceError
 
@@ -30,19 +29,6 @@ _FIRST_CUSTOM_FORMAT: Final = 164
 _NOISE_DIGITS: Final = 12
 _NOISE_BELOW: Final = 1e9  # the 16th digit of a larger number may be a microsecond or a cent
 _IDENTIFIER_BELOW: Final = 1e30
-_RELATIONSHIPS_BYTES: Final = 1 << 26
-_ATTACHMENTS: Final = {
-    b'/comments"': "the comments on cells",
-    b'/oleObject"': "embedded files",
-    b'/drawing"': "pictures, charts and text boxes",
-}
-_IN_SHEET: Final = {  # content without a relationship, such as a link to another cell
-    "the targets of hyperlinks": re.compile(rb"hyperlink\s[^<>]{0,200}?\bref="),
-    "conditional formats, with any units that they show": re.compile(rb"cfRule\s[^<>]{0,200}?\btype="),
-    "the merging of cells; a merged range has its value in the first cell only": re.compile(rb"mergeCell\s+ref="),
-    "sparklines": re.compile(rb"sparklineGroups>"),
-    "data validation rules": re.compile(rb"dataValidations>"),
-}
 _RECALCULATES: Final = re.compile(rb'fullCalcOnLoad="(?:1|true)"|calcOnSave="(?:0|false)"')
 _UNSAVED: Final = (
     "the formula in {} has no calculated value; open the file in a spreadsheet program and save it again, or leave the "
@@ -77,7 +63,6 @@ class Sheet:
     """The named sheet or, by default, the first visible sheet with at least two rows and two columns.
 
     others       the other sheets that have values
-    attachments  the content other than cell values, of this sheet and of sheets without values
     day_zero     the epoch of the workbook's serial dates
     """
 
@@ -104,11 +89,6 @@ class Sheet:
                 raise InterfaceError(0, f"{name}: the visible sheets contain no rows{hidden}")
             self.name: str = sheet or next((each for each in visible if _has_rows(each, 2, 2)), visible[0]).title
             self.others = [f"{each.title!r}{'' if each in visible else ' (hidden)'}" for each in used if each.title != self.name]
-            self.attachments = _attachments(path, book[self.name]) + [
-                f"the sheet {each.title!r}, which has only drawings, comments, rules or formulas without saved results"
-                for each in (*book.worksheets, *book.chartsheets)
-                if each not in used and (each in book.chartsheets or _attachments(path, each) or _has_formulas(each))
-            ]
             self.day_zero: datetime = book.epoch
 
     @contextmanager
@@ -142,23 +122,13 @@ class Sheet:
         with self._opened() as book:
             return all(row[place].value == 0 for _, row, formulas in stored_rows(book[self.name]) for place in formulas)
 
-    def _formula_note(self, formula: str, value: Any) -> str:
-        if formula.startswith("{") and self._asks_for_calculation:
-            return "the cells of an array formula may never have been calculated"
-        if value == 0 and self._asks_for_calculation:
-            return "formulas whose saved result is 0 may never have been calculated"
-        if "HYPERLINK(" in formula.upper():
-            return "the targets of HYPERLINK formulas are left out"
-        return "formulas are replaced by their saved results"
-
     def rows(self, notices: Notices) -> Iterator[tuple[int, Cells | Malformed]]:
         with self._opened() as book:
             last = 0
-            units: dict[int, Unit] = {}
             for number, row, formulas in stored_rows(book[self.name]):
                 for place, formula in formulas.items():
-                    if row[place].data_type != UNCALCULATED:
-                        notices.add(self._formula_note(formula, row[place].value), number, f"={formula}")
+                    doubt = ", and may never have been calculated" * (row[place].value == 0 and self._asks_for_calculation)
+                    notices.add(f"formulas are replaced by their saved results{doubt}", number, f"={formula}")
                 unsaved = frozenset(at for at in formulas if row[at].data_type == UNCALCULATED or self._has_placeholders)
                 for place in unsaved:
                     if isinstance(formula := formulas[place], RangeFormula):
@@ -166,7 +136,6 @@ class Sheet:
                 if unsaved or any(cell.value not in (None, "") for cell in row):
                     for empty in range(last + 1, number):
                         notices.add(EMPTY_ROWS, empty, "")
-                    _notice_units([cell for cell in row if not _is_serial(cell, book)], units, number, notices)
                     cells = [None if at in unsaved else _cell(cell, book, number, notices) for at, cell in enumerate(row)]
                     yield number, Malformed(_UNSAVED.format(row[min(unsaved)].coordinate), cells, unsaved) if unsaved else cells
                 elif any(cell.data_type != "n" for cell in row):  # empty strings count also at the end of the sheet
@@ -180,60 +149,6 @@ class Sheet:
 def _shows_number(book: Any, style: int) -> bool:
     custom = book._cell_styles[style].numFmtId - _FIRST_CUSTOM_FORMAT
     return bool(custom >= 0 and number_formats.has_digits(book._number_formats[custom]))
-
-
-def _has_formulas(sheet: Any) -> bool:
-    return any(formulas for _, _, formulas in stored_rows(sheet))
-
-
-def _attachments(path: Path, sheet: Any) -> list[str]:
-    part = PurePosixPath(sheet._worksheet_path)
-    name = f"{part.parent}/_rels/{part.name}.rels"
-    with zipfile.ZipFile(path) as archive:
-        relationships = b""
-        if name in archive.namelist():
-            with archive.open(name) as file:
-                relationships = file.read(_RELATIONSHIPS_BYTES)
-        with archive.open(str(part)) as file:
-            inside = _content_in(file)
-    return inside + [what for kind, what in _ATTACHMENTS.items() if b"/relationships" + kind in relationships]
-
-
-def _content_in(sheet: IO[bytes]) -> list[str]:
-    """Return the kinds of `_IN_SHEET` that a sheet's XML contains."""
-    found, text = set[str](), b""
-    while piece := sheet.read(1 << 20):
-        text = text[-256:] + piece
-        found.update(what for what, pattern in _IN_SHEET.items() if pattern.search(text))
-    return sorted(found)
-
-
-def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices) -> None:
-    """Report columns that show or mix units.  `units` holds each column's unit so far, and is updated."""
-    for cell in row:
-        if cell.value is None:
-            continue
-        if cell._style_id and number_formats.added_text(_format_of(cell), of_text=cell.data_type != "n"):
-            notices.add(f"the format of column {cell.column_letter} adds text, which is not stored", line, cell.number_format)
-        if cell.data_type != "n":
-            continue
-        if not (unit := number_formats.unit_of(number_formats.section_of(cell.value, cell.number_format or ""))).symbol:
-            continue
-        notices.add(
-            f"column {cell.column_letter} shows a currency or unit, which is not stored in a numeric column", line, unit.symbol
-        )
-        if unit.differs(units.setdefault(cell.column, unit)):
-            what = f"column {cell.column_letter} shows several currencies or units; its numbers are stored without them"
-            notices.add(what, line, f"{unit} after {units[cell.column]}")
-        elif unit.locale:
-            units[cell.column] = unit
-
-
-def _format_of(cell: Any) -> str:
-    try:
-        return str(cell.number_format or "")
-    except IndexError:  # an undefined style, which does not affect a string
-        return ""
 
 
 def _has_rows(sheet: Any, rows: int, cells: int) -> bool:
@@ -253,16 +168,11 @@ def _cell(cell: Any, book: Any, line: int, notices: Notices) -> str | None:
         return None
     if cell.data_type == "d":
         return (
-            _duration_text(value)
+            dates.duration_text(value)
             if isinstance(value, timedelta)
             else re.sub(r"T00:00:00(?:\.0+)?\Z", "", str(value)).replace("T", " ")
         )
-    if cell.data_type == "e" and value == "#N/A":
-        notices.add("the spreadsheet error #N/A is NULL among numbers or dates, and otherwise text", line, value)
     if isinstance(value, str):
-        if escape := _ESCAPE.search(value):
-            effect = "are kept as written" if _unescaped(escape) == escape[0] else "are decoded"
-            notices.add(f"character escapes {effect}", line, escape[0])
         return value if cell.data_type == "e" else Text(_ESCAPE.sub(_unescaped, value))
     if isinstance(value, bool):
         return "true" if value else "false"
@@ -274,8 +184,6 @@ def _cell(cell: Any, book: Any, line: int, notices: Notices) -> str | None:
         return _number(value, "", line, notices)
     if value < 0 and text[:1] != "-" and book.epoch == dates.SERIAL_ZERO:
         notices.add("programs number the days before 1900 differently; those of XlsxWriter are read one day early", line, text)
-    if added := number_formats.text_beside_time(cell.number_format or ""):
-        notices.add("text in a date format, such as a time zone, is neither stored nor applied", line, added)
     if "-" in text[1:] and (0 < value < _YEAR_DAYS or number_formats.shows_only_time(cell.number_format or "")):
         notices.add("numbers that may be durations or times of day are read as dates", line, f"{value} is {text}")
     milliseconds = value % 1 * _DAY_MILLISECONDS
@@ -298,24 +206,19 @@ def _serial_text(cell: Any, book: Any) -> str | None:
     try:
         passed = timedelta(days=cell.value // 1, milliseconds=round(cell.value % 1 * _DAY_MILLISECONDS))
         if number_formats.shows_duration(section) if section else cell._style_id in book._timedelta_formats:
-            return _duration_text(passed)
+            return dates.duration_text(passed)
         if not number_formats.shows_day(section or cell.number_format or "") and passed < timedelta(hours=dates.HOURS_MAX + 1):
-            return _duration_text(passed)
+            return dates.duration_text(passed)
         if book.epoch == dates.SERIAL_ZERO and 0 <= passed.days <= _FALSE_LEAP_DAY:
             if passed.days == _FALSE_LEAP_DAY or not passed:
                 return None
             if not passed.days:
-                return _duration_text(passed)
+                return dates.duration_text(passed)
             passed += timedelta(days=1)
         moment: datetime = book.epoch + passed  # LibreOffice writes dates before 1900 as negative numbers
     except OverflowError, ValueError:
         return None
     return moment.date().isoformat() if moment.time() == time() else moment.isoformat(" ")
-
-
-def _duration_text(value: timedelta) -> str:
-    hours, rest = divmod(abs(value), timedelta(hours=1))
-    return f"{'-' if value < timedelta() else ''}{hours:02}:{str(rest)[2:]}"
 
 
 def _unescaped(found: re.Match[str]) -> str:
@@ -331,11 +234,7 @@ def _number(value: float, number_format: str, line: int, notices: Notices) -> st
         return repr(value)
     number = _exact_number(value, line, notices)
     shown = number_formats.code_text(Decimal(number), number_format)
-    if shown is None:
-        return number
-    if shown.lstrip("0") != number.lstrip("0"):
-        notices.add("in a text column, a zero-padded number keeps what its format adds", line, f"{number} is {shown}")
-    return Code(shown, number)
+    return number if shown is None else Code(shown, number)
 
 
 def _exact_number(value: float, line: int, notices: Notices) -> Number:

@@ -14,7 +14,6 @@ from fauna.catalog.literals import quote_name, quote_plain, sqlite_name
 from fauna.importing.definitions import DUPLICATE_ENTRY
 from fauna.importing.empty_database import Databases
 from fauna.importing.files import dates, numbers
-from fauna.importing.files.column_plans import RESPELLED
 from fauna.importing.literals import changed_time, family
 from fauna.importing.report import Report, Table
 from fauna.importing.sqlite import expressions, views
@@ -96,7 +95,7 @@ def _respelled_times(file: SqliteFile, table: sqlite_schema.Table) -> Iterator[s
         if (kind := family(column.sql_type)) in ("date", "time") and not column.facts.zoned:
             for (value,) in file.rows(table.name, [column.name]):
                 if value is not None and (stored := changed_time(value, _literal(value, kind))):
-                    yield f"{table.name}.{column.name}: {RESPELLED} ({value!r} as {stored})"
+                    yield f"{table.name}.{column.name}: values are stored in another notation ({value!r} as {stored})"
                     break
 
 

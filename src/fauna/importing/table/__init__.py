@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -12,14 +11,13 @@ from fauna.database import MAIN
 from fauna.importing.files.cells import Notices
 from fauna.importing.files.column_plans import ColumnPlan
 from fauna.importing.files.json_rows import NoRows
+from fauna.importing.files.options import TableOptions
 from fauna.importing.files.table_source import TableSource, opened
-from fauna.importing.literals import family
 from fauna.importing.report import Report, Table
 from fauna.importing.session_zone import UTC_ZONE, SessionZone, set_zone, zone_of
-from fauna.importing.table.options import TableOptions
 from fauna.importing.table.planning import adapt_to_created, name_columns, plan_columns
 from fauna.importing.table.rows import BadRows, ConvertedRows, write_rows
-from fauna.importing.table.scan import scan_rows
+from fauna.importing.table.scan import columns_of, scan_rows
 from fauna.importing.table.staging import existing_columns, new_table
 from fauna.importing.target import (
     has_transactions,
@@ -40,9 +38,9 @@ def import_table(
     """Import `path` atomically into the table `into` (database, table), creating the table if necessary."""
     database, table = into[0] or value_of(link, "SELECT DATABASE() LIMIT 1") or MAIN, into[1]
     try:
-        source = opened(path, name, options.source())
+        source = opened(path, name, options)
     except NoRows as empty:
-        if empty.left_out and options.source().rows is None or not existing_columns(link, database, table):
+        if empty.left_out and options.rows is None or not existing_columns(link, database, table):
             raise
         _require_empty(link, database, table, options)
         return Report(name, "a table", database, {"form": "JSON"}, [Table(table)], left_out=empty.left_out)
@@ -55,9 +53,15 @@ def import_table(
     ignored = options.skipped_columns
     source = replace(source, ignored=frozenset(at for at, each in enumerate(source.layout.names) if each.lower() in ignored))
     bad, notices = BadRows(), Notices(source.layout.header or source.layout.first)
-    seen = scan_rows(source, options, bad, notices, lambda line: progress(0.0, f"{line:,} lines scanned"))
-    source = name_columns(source, seen.columns, [each.name for each in known], options)
-    decisions, notes, key = plan_columns(source, seen.columns, known, options)
+    if source.types:  # its cells are written as in SQL
+        options = replace(options, formulas=True, sums=True, conventions=replace(options.conventions, mark="."))
+    seen = columns_of(source, options)
+    source = name_columns(source, seen, known, options)
+    total = scan_rows(source, seen, options, bad, notices, lambda count: progress(0.0, f"{count:,} rows scanned"))
+    if source.layout.dubious and (options.skip_bad or not bad.count):
+        shown = f"{name}, line {source.layout.header}: {', '.join(source.layout.written)[:60]!r}"
+        raise InterfaceError(0, f"{shown} may be the column names or a row: give --header or --no-header")
+    decisions, notes, key = plan_columns(source, seen, known, options)
     _report_slips(decisions, bad)
     if bad.count and not options.skip_bad:
         bad.stop(name, _suggested_options(source, decisions))
@@ -65,11 +69,11 @@ def import_table(
         _require_empty(link, database, table, options)
     with transaction(link) if known else new_table(link, database, table, decisions, key) as made:
         if made and options.types:
-            decisions = adapt_to_created(source, decisions, seen.columns, existing_columns(link, database, made), options)
+            decisions = adapt_to_created(source, decisions, seen, existing_columns(link, database, made), options)
         rows = ConvertedRows(source, decisions, options, notices, SessionZone(link, zone if known else UTC_ZONE))
         atomic = has_transactions(link, database, made or table)
         try:
-            count = write_rows(link, quote_name(database, made or table), rows, seen.rows, progress, atomic=atomic)
+            count = write_rows(link, quote_name(database, made or table), rows, total, progress, atomic=atomic)
         except InterfaceError as problem:
             if atomic or made:
                 raise
@@ -79,16 +83,14 @@ def import_table(
     columns = [(each.name, each.sql_type) for each in decisions if each.written]
     notes = [
         *source.notes,
-        *(["--formulas applies only to delimited text"] if options.formulas and source.declares else []),
+        *(["--formulas applies only to delimited text"] if options.formulas and source.declares and not source.types else []),
         *source.layout.notes(),
         *notes,
         *(note for each in decisions for note in each.notes),
         *notices.notes(),
-        *rows.respelled,
-        *_encoding_notes(source, decisions),
         *([] if is_mariadb(link) else _mysql_notes(columns)),
     ]
-    margins = [str(number) for number, column in enumerate(seen.columns, 1) if column.is_margin]
+    margins = [str(number) for number, column in enumerate(seen, 1) if column.is_margin]
     notes += [f"columns without a name or a value are left out: {', '.join(margins)}"] if margins else []
     left_out = [*source.left_out, *rows.bad.listed()]
     return Report(name, "a table", database, source.recognised, [Table(table, count, columns)], notes, left_out)
@@ -104,14 +106,6 @@ def _mysql_notes(columns: list[tuple[str, str]]) -> Iterator[str]:
                 f"{name}: MySQL sorts JSON members, drops duplicate ones, and may change the digits of a number from the 16th "
                 "on; a text column keeps the documents as they are"
             )
-
-
-def _encoding_notes(source: TableSource, plans: list[ColumnPlan]) -> Iterator[str]:
-    """Report the binary columns that do not get the file's own bytes, because its text is decoded first."""
-    if not re.match(r"(?i)utf.?8|ascii", source.recognised.get("encoding", "utf-8")):
-        for plan in plans:
-            if family(plan.sql_type) == "binary":
-                yield f"{plan.name}: text is stored as UTF-8, not as the file's bytes; write binary values as 0x… to keep them"
 
 
 def _suggested_options(source: TableSource, plans: list[ColumnPlan]) -> str:

@@ -9,14 +9,18 @@ from dataclasses import replace
 from fauna.importing.files import column_plans, keys
 from fauna.importing.files.column_plans import ColumnPlan
 from fauna.importing.files.columns import AmbiguousInput, Column, Conventions
+from fauna.importing.files.options import TableOptions
 from fauna.importing.files.table_source import TableSource
-from fauna.importing.table.options import TableOptions
+from fauna.importing.literals import family
 from fauna.importing.table.scan import unescaped_name
 from fauna.link.exceptions import InterfaceError
 
 
-def name_columns(source: TableSource, columns: list[Column], known: list[str], options: TableOptions) -> TableSource:
-    """Give the columns the `known` names of an existing table, if the file has exactly these names or has no header."""
+def name_columns(
+    source: TableSource, columns: list[Column], table: list[column_plans.ExistingColumn], options: TableOptions
+) -> TableSource:
+    """Give the columns the names of an existing `table`, if the file has exactly these names or has no header."""
+    known = [each.name for each in table]
     names, notes = [unescaped_name(each, source, options) for each in source.layout.written], list(source.notes)
     if escaped := [written for written, name in zip(source.layout.written, names, strict=True) if written != name]:
         notes.append(f"the apostrophe before the column name {escaped[0]!r} is removed; --formulas keeps it")
@@ -26,14 +30,22 @@ def name_columns(source: TableSource, columns: list[Column], known: list[str], o
         notes.append(f"the file has no header, so its columns are matched by position: {', '.join(known)}")
     elif not names and {name.lower() for name in known} & set(source.layout.names):
         notes.append("the file has no header, so its first column goes to column_1, its second to column_2, and so on")
+    named = {name.lower() for name in (*options.types, *options.key, *options.conventions.column_names)}
+    if not named.isdisjoint(map(str.lower, names)) or column_plans.places(names, table):
+        source = replace(source, layout=replace(source.layout, dubious=False))
     if names and len(set(names)) == len(names) and set(known).issuperset(names):
-        source = replace(source, layout=replace(source.layout, renamed=(), dubious=""))
+        source = replace(source, layout=replace(source.layout, renamed=()))
         for column, name in zip(columns, names, strict=True):
             column.name, column.is_unnamed = name, False
     if known and (shared := source.layout.shared_name()):
         notes.append(
             f"several columns share the name {shared!r}, so only their order matches them to the table's; check that order"
         )
+    given = {column.name.lower(): sql_type for column, sql_type in zip(columns, source.types, strict=False)}
+    given |= {name.lower(): sql_type for name, sql_type in options.types.items()}
+    given |= {name.lower(): each.sql_type for name, each in column_plans.places([c.name for c in columns], table).items()}
+    for column in columns:
+        column.may_be_text = family(given.get(column.name.lower(), "text")) in ("text", "binary")
     return replace(source, notes=tuple(notes))
 
 
@@ -59,7 +71,7 @@ def plan_columns(
                 notes,
                 [],
             )
-        decisions, key = keys.laid_out(_new_columns(columns, options, given), columns, options.key)
+        decisions, key = keys.laid_out(_new_columns(columns, source.types, options, given), columns, options.key)
         return decisions, [], key
 
 
@@ -94,14 +106,16 @@ def _conventions(source: TableSource, options: TableOptions) -> Iterator[Convent
         raise InterfaceError(0, f"{source.name}: {question}") from None
 
 
-def _new_columns(columns: list[Column], options: TableOptions, given: Conventions) -> list[ColumnPlan]:
+def _new_columns(columns: list[Column], declared: tuple[str, ...], options: TableOptions, given: Conventions) -> list[ColumnPlan]:
     explicit = {name.lower(): sql_type for name, sql_type in options.types.items()}
     if options.skipped_columns.issuperset(column.name.lower() for column in columns):
         raise AmbiguousInput("no columns to import: every column is skipped; remove a --type NAME=skip option")
     found = []
-    for column in columns:
+    for place, column in enumerate(columns):
         sql_type = column_plans.SKIP if column.is_margin else explicit.get(column.name.lower())
-        if sql_type is None:
+        if sql_type is None and declared:
+            found.append(replace(column_plans.with_given_type(column, declared[place], given, formulas=True), rounds=False))
+        elif sql_type is None:
             found.append(column_plans.inferred(column, given, formulas=options.formulas))
         elif sql_type == column_plans.SKIP:
             found.append(column_plans.without(column))

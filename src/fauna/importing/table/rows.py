@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import groupby
 from operator import itemgetter
 from typing import Final
 
 from fauna.catalog.literals import quote_name
-from fauna.importing.files import column_plans
+from fauna.importing.files import blocks, column_plans
+from fauna.importing.files.blocks import Block
 from fauna.importing.files.cells import Cells, LineRange, Notices
 from fauna.importing.files.column_plans import ColumnPlan
+from fauna.importing.files.columns import CACHED_MAX, TEXT_CHARS
+from fauna.importing.files.options import TableOptions
 from fauna.importing.files.table_source import TableSource
-from fauna.importing.literals import Inexact, family
+from fauna.importing.literals import Inexact, Literal, family
 from fauna.importing.session_zone import SessionZone, set_zone
-from fauna.importing.table.options import TableOptions
 from fauna.importing.target import (
+    STATEMENT_CHARS,
     RefusedRow,
     Row,
+    Run,
     insert,
 )
 from fauna.link.exceptions import InterfaceError
@@ -51,6 +55,20 @@ class BadRows:
         raise InterfaceError(0, f"{name}: {count} of its rows cannot be read:{lines}{more}\nnothing is imported; {hint}")
 
 
+class _Literals(dict[str | None, str]):
+    """The literals of a block's cells, of which the first short ones are remembered."""
+
+    def __init__(self, literal: Literal) -> None:
+        super().__init__({None: "NULL"})
+        self._literal = literal
+
+    def __missing__(self, cell: str) -> str:
+        found = self._literal(cell.replace('""', '"'))
+        if len(self) < CACHED_MAX and len(cell) < TEXT_CHARS:
+            self[cell] = found
+        return found
+
+
 class ConvertedRows:
     """The file's rows as literals.  Rows that cannot be converted go to `bad`, and rounded values to `notices`."""
 
@@ -61,71 +79,57 @@ class ConvertedRows:
         self.options = options
         self.columns = [(place, each) for place, each in enumerate(decisions) if each.written]
         self.bad = BadRows()
-        self.respelled: list[str] = []
         self._notices = notices
         self._zone = zone
-        self._watched = [(at, place, each.change) for at, (place, each) in enumerate(self.columns) if each.change]
+        self._timestamps = [at for at, (_, each) in enumerate(self.columns) if each.sql_type.lower().startswith("timestamp")]
+        self._verbatim = tuple(each.verbatim for each in decisions)
+        self._literals = {place: _Literals(each.literal) for place, each in self.columns}
 
-    def __iter__(self) -> Iterator[tuple[str, Row]]:
-        """Yield each row with the time zone in which it must be inserted."""
-        timestamps = [at for at, (_, each) in enumerate(self.columns) if each.sql_type.lower().startswith("timestamp")]
-        for line, values in self._converted():
-            zone = self._zone.localize(values, timestamps) if timestamps else self._zone.name
+    def rows(self, *, runs: bool) -> Iterator[tuple[str, Row]]:
+        """Yield each row or, if `runs`, each `Run` of rows, with the time zone in which it must be inserted."""
+        runs = runs and (not self._timestamps or self._zone.is_utc)
+        for found in self.source.rows(
+            self.bad, Notices(), lambda: self._verbatim if runs else (blocks.ANY,) * len(self._verbatim)
+        ):
+            if runs and isinstance(found, Block) and (run := self._run(found)):
+                yield self._zone.name, (0, run)
+            else:
+                yield from self._singly(found.rows() if isinstance(found, Block) else [found])
+
+    def _singly(self, rows: Iterable[tuple[int, Cells]]) -> Iterator[tuple[str, Row]]:
+        for line, cells in rows:
+            if (values := self._row(line, cells)) is None:
+                continue
+            zone = self._zone.localize(values, self._timestamps) if self._timestamps else self._zone.name
             if zone != self._zone.name:
                 self._notices.add(
                     f"a TIMESTAMP is ambiguous in the time zone {self._zone.name}; to store it exactly, the row's defaults, "
                     f"generated columns and triggers use the fixed offset {zone}",
-                    line, ", ".join([values[at].strip("'") for at in timestamps]),
+                    line, ", ".join([values[at].strip("'") for at in self._timestamps]),
                 )  # fmt: skip
             yield zone, (line, ",".join(values))
 
-    def _converted(self) -> Iterator[tuple[int, list[str]]]:
-        plans = [(place, each.literal, each.nothing) for place, each in self.columns]
-        filled = [(at, each) for at, (_, each) in enumerate(self.columns) if each.for_null]
-        emptied = [(place, each.name, each.nothing) for place, each in self.columns if each.nothing != "NULL"]
-        for line, cells in self.source.rows(self.bad, Notices()):
-            for place, name, stored in emptied:
-                if cells[place] is None:
-                    self._notices.add(
-                        f"{name}: NULL and missing values are stored as {stored}, because the column is NOT NULL", line, ""
-                    )
-            try:
-                values = [nothing if (cell := cells[place]) is None else literal(cell) for place, literal, nothing in plans]
-            except ValueError:
-                converted = self._one_by_one(line, cells)
-                if converted is None:
-                    continue
-                values = converted
-            if not filled or all(values[at] != "NULL" or self._takes_null(line, column) for at, column in filled):
-                self._note_changes(line, cells, values)
-                yield line, values
+    def _run(self, block: Block) -> Run | None:
+        """Convert a block a column at a time; return None if some row needs a note or a refusal."""
+        required = [place for place, each in self.columns if each.for_null or each.nothing != "NULL"]
+        try:
+            run = Run(block.sql(self._literals))
+            for place, cells in zip(required, block.cells(required) if "NULL" in run else (), strict=False):
+                if None in cells or block.usual[place] is blocks.ANY and "NULL" in map(self._literals[place].__getitem__, cells):
+                    return None
+        except ValueError:
+            return None
+        run.size, run.rows = block.size, lambda: (row for _, row in self._singly(block.rows()))
+        return run if len(run) < 2 * STATEMENT_CHARS else None
 
-    def _note_changes(self, line: int, cells: Cells, values: list[str]) -> None:
-        """Note the first value of each column that is stored with another text, unless another note shows it."""
-        for at, place, change in self._watched:
-            cell, literal = cells[place], values[at]
-            if cell is not None and cell != literal != "NULL" and (stored := change(cell, literal)) is not None:
-                plan, shown = self.columns[at][1], repr(cell[:40])
-                if not any(shown in note for note in plan.notes):
-                    self.respelled.append(f"{plan.name}: {column_plans.RESPELLED} (line {line}: {shown} as {stored[:40]})")
-                self._stop_watching(place)
-
-    def _stop_watching(self, place: int) -> None:
-        self._watched = [each for each in self._watched if each[1] != place]
-
-    def _takes_null(self, line: int, column: ColumnPlan) -> bool:
-        """Refuse or report a NULL that the server would replace with a value of its own."""
-        if column.for_null == column_plans.NOW:
-            self._refuse(line, column, None, f"would store {column.for_null} instead, because it is NOT NULL", "")
-            return False
-        self._notices.add(f"{column.name}: empty cells get {column.for_null}", line, "")
-        return True
-
-    def _one_by_one(self, line: int, cells: Cells) -> list[str] | None:
-        """Convert a row with a value that does not fit; return None if the row is left out."""
+    def _row(self, line: int, cells: Cells) -> list[str] | None:
+        """Convert a row; return None if it is left out."""
         values = []
         for place, column in self.columns:
             cell = cells[place]
+            if cell is None and column.nothing != "NULL":
+                what = f"NULL and missing values are stored as {column.nothing}, because the column is NOT NULL"
+                self._notices.add(f"{column.name}: {what}", line, "")
             try:
                 values.append(column.nothing if cell is None else column.literal(cell))
             except Inexact as inexact:
@@ -134,12 +138,21 @@ class ConvertedRows:
                     return None
                 shown = f"{cell} as {inexact.literal}" if column.sql_type.lower().startswith("year") else cell or ""
                 self._notices.add(f"{column.name}: rounded or cut to fit {column.sql_type}", line, shown)
-                self._stop_watching(place)
                 values.append(inexact.literal)
             except ValueError:
                 self._refuse(line, column, cell, "has no such value", self._convention_hint(column))
                 return None
+            if column.for_null and values[-1] == "NULL" and not self._takes_null(line, column):
+                return None
         return values
+
+    def _takes_null(self, line: int, column: ColumnPlan) -> bool:
+        """Refuse or report a NULL that the server would replace with a value of its own."""
+        if column.for_null == column_plans.NOW:
+            self._refuse(line, column, None, f"would store {column.for_null} instead, because it is NOT NULL", "")
+            return False
+        self._notices.add(f"{column.name}: empty cells get {column.for_null}", line, "")
+        return True
 
     def _convention_hint(self, column: ColumnPlan) -> str:
         """Name the option that decides how the column's cells are read, if the user gave it."""
@@ -167,14 +180,16 @@ def write_rows(
 
     count = 0
     try:
-        for zone, group in groupby(rows, itemgetter(0)):
+        for zone, group in groupby(rows.rows(runs=atomic), itemgetter(0)):
             set_zone(link, zone)
             before = count
-            for done in insert(link, f"INSERT INTO {target} ({names}) VALUES", (row for _, row in group), refused, atomic=atomic):
+            batches = (row for _, row in group)
+            for done in insert(link, f"INSERT INTO {target} ({names}) VALUES", batches, refused, atomic=atomic):
                 count = before + done
                 progress(count / max(total, 1), f"{count:,} rows")
     except RefusedRow as row:
         raise InterfaceError(
             0, f"{rows.source.name}, {row}; nothing is imported (--skip-bad leaves such rows out)"
         ) from row.problem
+    progress(1.0, f"{count:,} rows")  # the last chance to stop
     return count

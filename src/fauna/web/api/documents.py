@@ -347,7 +347,7 @@ class ImportOptions(Given):
     skip_lines: list[Number] = []
     rows: Name | None = None
     backslashes: Literal["plain", "escape", "keep"] | None = None
-    first_year: Annotated[int, Meta(ge=1000, le=9900)] = 1970
+    first_year: Annotated[int, Meta(ge=1000, le=9900)] | None = None
     no_quotes: bool = False
     round: bool = False
     sums: bool | None = None

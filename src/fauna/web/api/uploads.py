@@ -52,7 +52,7 @@ def _import(content: bytes, given: ImportOptions, size_max: int, runner: Runner)
         {name.strip(): sql_type.strip() for name, _, sql_type in types}, skip_bad=given.skip_bad, add=given.add,
         sheet=given.sheet, key=tuple(name.strip() for name in given.primary_key.split(",") if name.strip()),
         skipped=frozenset(given.skip_lines), sums=given.sums, formulas=given.formulas, rows=given.rows,
-        quotes=not given.no_quotes, rounds=given.round, backslashes=given.backslashes,
+        quotes=False if given.no_quotes else True if given.delimiter else None, rounds=given.round, backslashes=given.backslashes,
     )  # fmt: skip
 
     def progress(done: float, what: str) -> None:

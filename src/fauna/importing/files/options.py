@@ -6,14 +6,13 @@ from dataclasses import dataclass, field
 
 from fauna.importing.files import column_plans
 from fauna.importing.files.columns import Conventions
-from fauna.importing.files.table_source import SourceOptions
 
 
 @dataclass(frozen=True, slots=True)
 class TableOptions:
     """The user's options for a tabular file.  None means that the setting is detected.
 
-    types        column types by name, as `typed.with_given_type` accepts them
+    types        column types by name, as `column_plans.with_given_type` accepts them
     skipped      lines whose rows are skipped
     sums         whether a row of totals or units is imported like any other row
     skip_bad     skip unreadable rows instead of stopping
@@ -22,7 +21,7 @@ class TableOptions:
     sheet        the sheet of a workbook
     header       whether there is a header row, or its line number
     rows         the member of a JSON object that holds the rows
-    quotes       False if quotes are ordinary characters
+    quotes       whether quotes enclose cells, or are ordinary characters
     rounds       let an existing column round or truncate values instead of stopping
     key          the columns of a new table's primary key; NAME=auto adds an AUTO_INCREMENT column
     backslashes  one of `delimited.BACKSLASHES`
@@ -40,7 +39,7 @@ class TableOptions:
     formulas: bool = False
     sheet: str | None = None
     rows: str | None = None
-    quotes: bool = True
+    quotes: bool | None = None
     rounds: bool = False
     key: tuple[str, ...] = ()
     backslashes: str | None = None
@@ -50,7 +49,10 @@ class TableOptions:
         """Return the names, in lower case, of the columns that --type leaves out."""
         return {name.lower() for name, sql_type in self.types.items() if sql_type == column_plans.SKIP}
 
-    def source(self) -> SourceOptions:
-        return SourceOptions(
-            self.encoding, self.delimiter, self.header, self.skipped, self.sheet, self.rows, self.quotes, self.backslashes
-        )
+    def unused(self, form: str, *used: str) -> tuple[str, ...]:
+        """Return notes on the format-specific options other than `used`."""
+        given = {
+            "--encoding": self.encoding, "--delimiter": self.delimiter, "--no-quotes": self.quotes is False,
+            "--backslashes": self.backslashes, "--sheet": self.sheet, "--rows": self.rows,
+        }  # fmt: skip
+        return tuple(f"{option} does not apply to {form}" for option, value in given.items() if value and option not in used)
