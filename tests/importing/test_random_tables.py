@@ -191,3 +191,11 @@ def test_blocks_give_the_same_result_as_single_cells(importer, monkeypatch, seed
         return re.findall(r"line \d+|--[a-z-]+", outcome.told) if outcome.refused else (outcome.types, importer.texts())
 
     assert result(10) == result(1000)
+
+
+def test_a_refused_row_of_a_block_is_named_by_its_line(importer) -> None:
+    rows = [f'{999 if number == 1500 else number},"a\nb"\n' for number in range(2000)]
+    importer.clear("CREATE TABLE t (id INT PRIMARY KEY, v TEXT)")
+    outcome = importer.run(path := importer.file("t.csv", "id,v\n" + "".join(rows)))
+    assert outcome.refused and "line 3002: Duplicate entry" in outcome.told and not importer.texts()
+    assert "line 3002" in importer.run(path, "--skip-bad").told and len(importer.texts()) == 1999

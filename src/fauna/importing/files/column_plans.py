@@ -256,3 +256,5 @@ def _text_notes(column: Column, formulas: bool) -> Iterator[str]:
         yield (f"the leading apostrophe that escapes spreadsheet formulas is removed ({column.formula}); --formulas keeps it")
     if column.error.count:
         yield f"spreadsheet errors are stored as text ({column.error})"
+    if column.hard_spaces.count:
+        yield f"no-break spaces are kept ({column.hard_spaces})"

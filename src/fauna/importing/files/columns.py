@@ -32,7 +32,7 @@ _KINDS: Final = ("number", "date", "time", "truth", "text")
 _FEW: Final = 5  # one value in so many may be a typing error
 _ERROR: Final = re.compile(r"#(?:DIV/0|N/A|NAME\?|NULL|NUM|REF|VALUE|SPILL|CALC)[!?]?")
 _LEADING_ZERO: Final = re.compile(r"[-+]?(0[0-9]+)(?:[.,]([0-9]+))?")
-_FRACTION: Final = re.compile(r"[0-9]+([.,])([0-9]+)")
+_FRACTION: Final = re.compile(r"-?[0-9]+([.,])([0-9]+)")
 _ADDRESS: Final = re.compile(r"[0-9]{1,3}(?:\.[0-9]{1,3}){3}")
 # Numbers by their form, but more often phone numbers, IP addresses or identifiers: 555 123, 555.123.456, 10.100.100.200, 12E3.
 _LIKE_CODE: Final = re.compile(
@@ -119,6 +119,7 @@ class Column:
     documents: Occurrences = field(default_factory=Occurrences)
     encoded: Occurrences = field(default_factory=Occurrences)  # JSON strings that hold an object or array
     json_dates: Occurrences = field(default_factory=Occurrences)
+    hard_spaces: Occurrences = field(default_factory=Occurrences)
     formula: Occurrences = field(default_factory=Occurrences)
 
     # Numbers.
@@ -185,7 +186,7 @@ class Column:
         forms, fractions = [], []
         for mark, name in ((".", "point"), (",", "comma")):
             shown, scales = {".": r"\.", ",": "#"}[mark], self.scales.get(mark, ())
-            zeros = "" if mark in self.padded else rf"(?:(?<!0)|(?<={shown}0))"
+            zeros = "" if mark in self.padded or self.signed else rf"(?:(?<!0)|(?<={shown}0))"
             if f"either_{name}" in self.marks:
                 forms.append(rf"[1-9][0-9]{{0,2}}{shown}[0-9]{{3}}{zeros}")
             if name in self.marks and scales:
@@ -216,6 +217,8 @@ class Column:
             seen.count += count
             return
         self.longest = max(self.longest, len(value))
+        if "\xa0" in value:
+            self.hard_spaces.add(line, value)
         if not value or value.isspace():
             seen = self.empty
         else:
@@ -382,7 +385,7 @@ class Column:
     @property
     def uneven_zeros(self) -> Occurrences | None:
         """Return the values whose trailing zeros may have a meaning, as in 3.9 and 3.10, because they pad to no common length."""
-        return next((seen for mark, seen in self.padded.items() if len(self.scales[mark]) > 1), None)
+        return next((seen for mark, seen in self.padded.items() if len(self.scales[mark]) > 1 and not self.signed), None)
 
     def kind(self) -> str:
         """Return the kind of most values, or 'text' if too many are of another kind."""
