@@ -128,11 +128,23 @@ _LETTERS = "iudmqfFscjeyUbDTZtYgxoN"
 
 
 class Statement(NamedTuple):
-    """A statement, with the entry that it tests.  Its constants can be written as literals or sent as parameters."""
+    """A statement, whose constants can be written as literals or sent as parameters.
 
-    entry: str
+    choices  for each constant, the values that it is drawn from
+    column   the column that a write assigns
+    """
+
     template: str
     constants: tuple[object, ...]
+    choices: tuple[Sequence[object], ...]
+    column: str = "id"
+
+    @property
+    def is_write(self) -> bool:
+        return not self.template.startswith(("SELECT", "WITH"))
+
+    def redrawn(self, dice: Random) -> Statement:
+        return self._replace(constants=tuple(map(dice.choice, self.choices)))
 
     @property
     def text(self) -> str:
@@ -163,15 +175,19 @@ def definition(collation: str) -> str:
     return f"(id INT PRIMARY KEY, {', '.join([f'{name} {kind}' for name, _, kind, _ in COLUMNS])} {{}}) COLLATE {collation}"
 
 
-def table_script(dice: Random, collation: str) -> list[str]:
+def create_table(dice: Random, collation: str) -> str:
+    keys = [f", KEY ({name})" for name, _, kind, _ in dice.sample(COLUMNS, 12) if kind not in ("TEXT", "JSON")]
+    return f"CREATE TABLE t {definition(collation).format(''.join(keys))}"
+
+
+def insert_rows(dice: Random, collation: str) -> str:
     def value(values: Sequence[object]) -> object:
         if values is _TEXTS and collation.startswith(("utf8mb4", "ascii")):
             values = (*values, *_WIDE_TEXTS) if collation.startswith("utf8") else [each for each in _TEXTS if each.isascii()]
         return None if dice.random() < 0.1 else dice.choice(values)
 
     rows = [", ".join([str(number), *[literal(value(each[3])) for each in COLUMNS]]) for number in range(1, ROWS + 1)]
-    keys = [f", KEY ({name})" for name, _, kind, _ in dice.sample(COLUMNS, 12) if kind not in ("TEXT", "JSON")]
-    return [f"CREATE TABLE t {definition(collation).format(''.join(keys))}", f"INSERT INTO t VALUES ({'), ('.join(rows)})"]
+    return f"INSERT INTO t VALUES ({'), ('.join(rows)})"
 
 
 @cache
@@ -185,7 +201,7 @@ class Grammar:
 
     def __init__(self, dice: Random) -> None:
         self._dice = dice
-        self._constants: list[object] = []
+        self._choices: list[Sequence[object]] = []
         self._known = {letter: [name for name, of, _, _ in COLUMNS if letter in of] for letter in _LETTERS}
         self._learnt = {letter: list(_COMPUTED.get(letter, ())) for letter in _LETTERS}
 
@@ -193,12 +209,13 @@ class Grammar:
         if len(expression) < 120:
             self._learnt[letter].append(expression)
 
-    def _statement(self, entry: str, template: str) -> Statement:
-        return Statement(entry, template, tuple(self._constants))
+    def _statement(self, template: str, column: str = "id") -> Statement:
+        choices, self._choices = tuple(self._choices), []
+        return Statement(template, (), choices, column).redrawn(self._dice)
 
     def _constant(self, values: Sequence[object]) -> str:
-        self._constants.append(self._dice.choice(values))
-        return f"\x00{len(self._constants) - 1}\x00"
+        self._choices.append(values)
+        return f"\x00{len(self._choices) - 1}\x00"
 
     def _operand(self, letter: str, constants: float = 0.25) -> str:
         dice, known, learnt = self._dice, self._known[letter], self._learnt[letter]
@@ -241,19 +258,19 @@ class Grammar:
         """Return a query that shows the entry's value for each row or group."""
         call = self.call(name, entry)
         if name not in AGGREGATES:
-            return self._statement(name, f"SELECT id, {call} FROM t")
+            return self._statement(f"SELECT id, {call} FROM t")
         call = self._dice.choice([call, call, call.replace("(", "(DISTINCT ", 1)])
         if name in ("MIN", "MAX") and re.search(r"\b(s|c|tx|my)\b|\x00", call):  # one of several equal texts
             call = f"{call} >= 'a', {call} = 'ss'"
-        return self._statement(name, self._dice.choice([f"SELECT {call} FROM t", f"SELECT k, {call} FROM t GROUP BY k"]))
+        return self._statement(self._dice.choice([f"SELECT {call} FROM t", f"SELECT k, {call} FROM t GROUP BY k"]))
 
     def search(self, values: str) -> Statement:
         condition = self.comparison(values, allow_list.COMPARED[values])
-        return self._statement(f"compare {values}", self._dice.choice(_SEARCHES).format(condition))
+        return self._statement(self._dice.choice(_SEARCHES).format(condition))
 
     def shape(self, letter: str) -> Statement:
         value = self._operand(letter, 0) if letter != "N" else "COALESCE(NULL)"
-        return self._statement(f"key {letter}", self._dice.choice(_SHAPES).format(value))
+        return self._statement(self._dice.choice(_SHAPES).format(value))
 
     def store(self, source: str, target: str, *, is_constant: bool) -> Statement:
         dice = self._dice
@@ -264,11 +281,11 @@ class Grammar:
             forms += ["INSERT INTO t (id, {0}) VALUES (1, {1}), (50, {1}) ON DUPLICATE KEY UPDATE {0} = VALUES({0})"]
         else:
             value, forms = self._operand(source, 0), ["INSERT INTO t (id, {0}) SELECT id + 50, {1} FROM t WHERE id = 2"]
-        form = dice.choice([*forms, "UPDATE t SET {0} = {1} WHERE id = 3", "UPDATE IGNORE t SET {0} = {1}"])
-        return self._statement(f"store {'constant ' * is_constant}{source}", form.format(column, value))
+        form = dice.choice([*forms, "UPDATE t SET {0} = {1} WHERE id = 3", "UPDATE IGNORE t SET {0} = {1} WHERE id < 3"])
+        return self._statement(form.format(column, value), column)
 
     def generated(self, name: str, entry: Entry | None, values: str = "") -> Statement:
         """Return an expression for a generated column: a call of an entry, or else a comparison."""
         if entry is not None:
-            return self._statement(name, self.call(name, entry))
-        return self._statement(name, self.comparison(values, allow_list.COMPARED_IN_DEFINITIONS[values], in_statement=False))
+            return self._statement(self.call(name, entry))
+        return self._statement(self.comparison(values, allow_list.COMPARED_IN_DEFINITIONS[values], in_statement=False))
