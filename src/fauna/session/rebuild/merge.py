@@ -194,22 +194,21 @@ class Merge:
         ]
 
     def _missing_among_returned(self) -> str | None:
-        """If a rebuild has brought back most of the removed rows, which have no key, return a query for the others' rowids."""
+        """If a rebuild may have brought back removed rows, which have no key, return a query for the rowids of those not seen."""
         before, now = self.sides["b"], self.sides["n"]
-        if self._copy.undone is None or self.sides["a"].created == now.created:
+        added = f"FROM n WHERE {ROWID} NOT IN (SELECT {ROWID} FROM a)"
+        if self._copy.undone is None or self.sides["a"].created == now.created or not self._query(f"SELECT 1 {added} LIMIT 1"):
             return None
         common = [each for each in now.columns if not each.generated and _numbered(before, each.number)]
         values = [["1", *[self._value(side, now, each) for each in common]] for side in "bn"]
         names = ", ".join([f"v{at}" for at in range(len(common) + 1)])
         removed = f"FROM b WHERE {ROWID} NOT IN (SELECT {ROWID} FROM a)"
-        both = f"SELECT b.rowid, {', '.join(values[0])} {removed} UNION ALL SELECT NULL, {', '.join(values[1])} FROM n"
+        both = f"SELECT b.rowid, {', '.join(values[0])} {removed} UNION ALL SELECT NULL, {', '.join(values[1])} {added}"
         surplus = "count(at) OVER (equal ROWS UNBOUNDED PRECEDING) > count(*) OVER equal - count(at) OVER equal"
-        missing = (
+        return (
             f"WITH versions (at, {names}) AS ({both}) SELECT at FROM "
             f"(SELECT at, {surplus} AS lacks FROM versions WINDOW equal AS (PARTITION BY {names})) WHERE lacks AND at NOT NULL"
         )
-        has_most = self._query(f"SELECT 1 WHERE 2 * (SELECT count(*) FROM ({missing})) < (SELECT count(*) {removed})")
-        return missing if has_most else None
 
     @property
     def _may_have_removed_rows(self) -> bool:

@@ -201,6 +201,14 @@ def test_a_truncated_row_that_is_missing_among_restored_ones_is_a_conflict(
     assert [n for (n,) in rows(db)] == expected
 
 
+@pytest.mark.parametrize("change", ["DELETE FROM t WHERE n > 1", "UPDATE t SET n = n + 10"])
+def test_a_truncation_that_was_undone_inserts_no_row_twice(db: Database, change: str) -> None:
+    run(db, "CREATE TABLE t (n INT); INSERT INTO t VALUES (1), (2), (3), (4)")
+    undo = run(db, "TRUNCATE t")
+    run(db, f"{undo}; {change}")
+    refused(db, undo, 1020, "changed")
+
+
 def test_rows_that_a_flashback_of_the_table_has_restored_do_not_come_back_twice(db: Database) -> None:
     undo = run(db, "CREATE TABLE t (n INT); INSERT INTO t VALUES (1), (2); SET @then = NOW(6); DELETE FROM t")
     run(db, "ALTER TABLE t ADD m INT; FLASHBACK TABLE t TO TIMESTAMP @then")
