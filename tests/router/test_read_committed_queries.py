@@ -91,6 +91,9 @@ def test_a_query_with_an_effect_runs_once(node):
     [
         ("SELECT paused(v) + (SELECT v FROM credit WHERE credit.id = debit.id) FROM debit WHERE id = 1", [(0,)]),
         ("SELECT total()", [(0,)]),
+        ("CALL shown(debited(), credited())", 1020),
+        ("SET @a = debited(), @b = credited()", 1020),
+        ("CALL shown_alone(debited() + credited())", [(0,)]),
         ("SELECT (@v := paused(v)) + (SELECT v FROM credit WHERE credit.id = debit.id) FROM debit WHERE id = 1", 1020),
     ],
 )
@@ -102,6 +105,11 @@ def test_a_transfer_during_a_stored_function_is_seen_whole_or_refused(cluster, q
             "DECLARE n INT; SET n = (SELECT paused(v) FROM debit WHERE id = 1); RETURN n + (SELECT v FROM credit WHERE id = 1)"
         )
         run(other, f"CREATE OR REPLACE FUNCTION total() RETURNS INT BEGIN {total}; END")
+        for name, selected in (("debited", "paused(v) INTO n FROM debit"), ("credited", "v INTO n FROM credit")):
+            body = f"DECLARE n INT; SELECT {selected} WHERE id = 1; RETURN n"
+            run(other, f"CREATE OR REPLACE FUNCTION {name}() RETURNS INT BEGIN {body}; END")
+        run(other, "CREATE OR REPLACE PROCEDURE shown(a INT, b INT) SELECT a + b")
+        run(other, "CREATE OR REPLACE PROCEDURE shown_alone(a INT) SELECT a")
         run(client, "SET tx_isolation = 'READ-COMMITTED'", "BEGIN")
         with cluster.holding_up(b"`factor`") as is_held:
             reading = threads.submit(answer, client, query)

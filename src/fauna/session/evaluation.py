@@ -16,7 +16,7 @@ from fauna.plan.query import QueryPlan
 from fauna.session import reading, table_access
 from fauna.session.audit import hooks
 from fauna.session.binding import bind
-from fauna.session.function_calls import begin_calls, end_calls, one_snapshot
+from fauna.session.function_calls import begin_calls, end_calls, one_snapshot, transaction_of_calls
 from fauna.session.routines.replans import must_be_repeatable
 from fauna.shard.engine_errors import PlanOutdated
 from fauna.sqltypes import FLOATS, INT64_MAX, INTEGERS, Kind, MustMove, MustWait, Row, SqlType, Stored
@@ -124,7 +124,7 @@ def _all_rows(session: State, plan: QueryPlan, args: Sequence[Stored]) -> list[R
         return locking_reads.all_rows(session, plan, args)
     if plan.past:
         return list(reading.read_past(session, plan.statement, plan.distribution, args))
-    transaction = session.transactions.for_reading() if plan.tables else None
+    transaction = session.transactions.for_reading() if plan.tables else transaction_of_calls(session, plan.statement)
     return list(reading.read_for_value(session, transaction, plan.statement, plan.distribution, args, session.statement.inline))
 
 

@@ -4,17 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, cast
 
 from fauna.catalog.schema import Catalog
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.parser.trees import walk
+from fauna.plan.parameters import ShardStatement
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
+from fauna.shard.shard import READ_COMMITTED, Transaction
 from fauna.sqltypes import MustMove, MustWait
 
 if TYPE_CHECKING:
+    from fauna.session.remote.executor import RemoteRows
     from fauna.session.state import State
 
 _WRITES: Final = ("INSERT", "UPDATE", "DELETE")
@@ -52,6 +55,21 @@ def one_snapshot(session: State, needed: bool) -> AbstractContextManager[None]:
 
     needed: there may be several reads.  A single one is cheaper without, because it involves only its own shards."""
     return session.transactions.snapshot if needed else _NO_CONTEXT
+
+
+def one_state(session: State, values: int) -> AbstractContextManager[None]:
+    """Return a context in which so many values of a SET or CALL see one state, also in a cluster's READ COMMITTED transaction."""
+    transactions = session.transactions
+    if values > 1 and session.remote is not None and transactions.level is READ_COMMITTED:
+        if transactions.explicit or not transactions.autocommit:
+            return cast("RemoteRows", session.executor).one_state()
+    return one_snapshot(session, values > 1)
+
+
+def transaction_of_calls(session: State, statement: ShardStatement) -> Transaction | None:
+    """Return the transaction for an expression without tables.  On a cluster, READ COMMITTED functions share a state in it."""
+    transactions = session.transactions
+    return transactions.for_reading(tables=False) if statement.is_repeatable and transactions.level is READ_COMMITTED else None
 
 
 def end_calls(session: State) -> None:

@@ -16,7 +16,7 @@ from fauna.session.audit import hooks
 from fauna.session.call import session_state
 from fauna.session.evaluation import argument_value
 from fauna.session.failures import failed
-from fauna.session.function_calls import atomically, one_snapshot
+from fauna.session.function_calls import atomically, one_state
 from fauna.session.routines.frame import Frame
 from fauna.session.routines.interpreter import Running
 from fauna.session.routines.linked import Linked, RoutineEnvironment
@@ -84,7 +84,7 @@ def _pending(session: State, params: Params) -> ProcedureCall | None:
 
 
 def _with_arguments(session: State, statement: ast.CallProcedure) -> Called:
-    with one_snapshot(session, len(statement.args) > 1):
+    with one_state(session, len(statement.args)):
         values = [_argument(session, arg) for arg in statement.args]
     using = session.calls.using
     return called(session, statement.name, values, [_target(arg, using) for arg in statement.args])

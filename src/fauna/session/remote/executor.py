@@ -150,6 +150,24 @@ class RemoteRows:
         finally:
             self._store.query_snapshot = None
 
+    @contextmanager
+    def one_state(self) -> Iterator[None]:
+        """Raise error 1020 unless the queries inside, in a READ COMMITTED transaction, have read one state."""
+        store = self._store
+        if store.holds_table_locks or store.query_snapshot is not None:
+            yield
+            return
+        from fauna.rowstore.query_snapshot import QuerySnapshot
+
+        snapshot = store.query_snapshot = QuerySnapshot()
+        try:
+            yield
+            transaction = cast("StoreTransaction | None", self._session.transactions.current)
+            if transaction is not None and not snapshot.confirm(transaction.missing_barrier):
+                raise error("READ_SEVERAL_COMMITS", "its rows have changed between two of its values")
+        finally:
+            store.query_snapshot = None
+
     def lock_and_read(
         self, transaction: Transaction, step: ReadStep, statement: ShardStatement, args: Args, locking: Locking,
     ) -> Rows:  # fmt: skip

@@ -12,7 +12,7 @@ from fauna.plan.context import StatementContext, this_thread
 from fauna.result import LocalInfile, Result
 from fauna.session.evaluation import plain_value
 from fauna.session.failures import failed
-from fauna.session.function_calls import AtomicCalls, one_snapshot
+from fauna.session.function_calls import AtomicCalls, one_state
 from fauna.session.routines import rows, signals
 from fauna.session.routines.anchors import column_type
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
@@ -473,7 +473,7 @@ def _name(frame: Frame, target: code.Target) -> str:
 def _call(run: Running, frame: Frame, it: code.CallRoutine) -> Result:
     from fauna.session.routines import procedures
 
-    with AtomicCalls(run.session), one_snapshot(run.session, sum([not isinstance(each, int) for each in it.arguments]) > 1):
+    with AtomicCalls(run.session), one_state(run.session, sum([not isinstance(each, int) for each in it.arguments])):
         values = [frame.values[each] if isinstance(each, int) else evaluated(run.session, frame, each) for each in it.arguments]
         called = procedures.called(run.session, it.name, values, it.targets)
 

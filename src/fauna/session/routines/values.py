@@ -11,7 +11,7 @@ from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading
 from fauna.session.audit import hooks
 from fauna.session.evaluation import begin_query, end_query
-from fauna.session.function_calls import one_snapshot
+from fauna.session.function_calls import one_snapshot, transaction_of_calls
 from fauna.session.privileges.check import must_hold_all
 from fauna.session.routines.fast_expressions import OutOfRange, quick
 from fauna.session.routines.frame import Frame, Value
@@ -143,6 +143,8 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
     elif plan.tables:
         transaction = session.transactions.for_reading()
         found = list(reading.read_in_body(session, transaction, statement, plan.distribution, args))
+    elif (transaction := transaction_of_calls(session, statement)) is not None:
+        found = list(reading.read(session, transaction, statement, plan.distribution, args, inline))
     else:
         params = statement.params.build(args, session.supply)
         found = session.instance.means.without_tables.query(statement.sql, params, inline=inline, watch=session.watch)

@@ -13,7 +13,7 @@ from fauna.parser import ast
 from fauna.result import LocalInfile, Result
 from fauna.session import as_of, table_access
 from fauna.session.audit import hooks
-from fauna.session.function_calls import atomically, has_side_effects, one_snapshot
+from fauna.session.function_calls import atomically, has_side_effects, one_state
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.required_set import required_to_set
 from fauna.session.remote.limits import must_be_settable
@@ -117,7 +117,7 @@ def _saved(session: State) -> _Saved:
 
 def _assign_all(session: State, items: Sequence[_Item], new_globals: dict[str, Any], saved: list[_Saved]) -> bool:
     """Compute all values, then `_assign` them."""
-    with one_snapshot(session, len(items) > 1):
+    with one_state(session, len(items)):
         computed = [(item, _value_of(session, item)) for item in items]
     saved.append(_saved(session))
     return _assign(session, computed, new_globals)
