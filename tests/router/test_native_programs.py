@@ -39,6 +39,13 @@ INHERITED = {
         f"CREATE PROCEDURE committing() BEGIN DO {VALUE}; COMMIT; END",
         f"CREATE PROCEDURE early() INSERT INTO late VALUES (1, {VALUE})",
     ],
+    "guarded": [
+        "CREATE TABLE log (id INT PRIMARY KEY)", "CREATE PROCEDURE inner_one(n INT) INSERT INTO log VALUES (n)",
+        f"CREATE PROCEDURE p(n INT) BEGIN DO {VALUE}; CALL inner_one(n); END",
+        f"CREATE PROCEDURE dynamic() BEGIN DO {VALUE}; EXECUTE IMMEDIATE CONCAT('DELETE FROM l', 'og'); END",
+        f"CREATE TRIGGER logging AFTER INSERT ON t FOR EACH ROW INSERT INTO log VALUES (NEW.id + ({VALUE} IS NULL))",
+        f"CREATE VIEW v AS SELECT id, {VALUE} AS b FROM log",
+    ],
     "listed": [
         f"CREATE TABLE czech (id INT PRIMARY KEY, s VARCHAR(9) COLLATE {CZECH})", "INSERT INTO czech VALUES (1, 'ch'), (2, 'd')",
         "CREATE TABLE wide (o CHAR(1) COLLATE utf16_uca1400_ai_ci, z VARCHAR(4) DEFAULT '😀') COLLATE utf8mb4_bin",
@@ -118,6 +125,22 @@ def test_a_view_is_limited_only_by_its_own_tables(client):
     run(client, "ALTER TABLE t ENABLE ROW LEVEL SECURITY")
     assert errno(client, "SELECT * FROM v") == 1356
     run(client, "DROP DATABASE viewing")
+
+
+@pytest.mark.parametrize(
+    ("guard", "undo"),
+    [
+        ("ALTER TABLE log ENABLE ROW LEVEL SECURITY", "ALTER TABLE log DISABLE ROW LEVEL SECURITY"),
+        ("ALTER TABLE log ADD pw TEXT HASHED", "ALTER TABLE log DROP pw"),
+        ("CREATE TRIGGER checking BEFORE INSERT ON log FOR EACH ROW SET NEW.id = -NEW.id", "DROP TRIGGER checking"),
+    ],
+)
+def test_none_gets_around_a_policy_a_secret_or_a_trigger(client, guard, undo):
+    run(client, "USE guarded", "DELETE FROM t", "DELETE FROM log", guard)
+    for text in ("CALL p(1)", "CALL dynamic()", "INSERT INTO t (id) VALUES (2)", "UPDATE v SET id = 3"):
+        assert errno(client, text) in (1235, 1305, 1356), text
+    assert run(client, "SELECT id FROM log") == [] and run(client, "SHOW CREATE TRIGGER logging")
+    assert run(client, undo, "CALL p(1)", "INSERT INTO t (id) VALUES (2)", "SELECT id FROM v") == [(1,), (2,)]
 
 
 def test_a_routine_does_not_read_the_present_instead_of_the_past(client):

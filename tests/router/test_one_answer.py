@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+from collections import Counter
 from contextlib import closing
 from random import Random
 
@@ -144,9 +145,143 @@ def test_a_nested_geometry_never_reaches_a_spatial_key(client):
     assert errno(client, "ALTER TABLE bytes ADD g GEOMETRY NOT NULL DEFAULT (b), ADD SPATIAL KEY (g)") == 1235
 
 
+@pytest.mark.parametrize(
+    "column",
+    ["CHAR(8) COLLATE utf8mb4_0900_ai_ci", "CHAR(8) COLLATE utf8mb4_0900_as_ci", "CHAR(8) COLLATE utf8mb4_nopad_bin",
+     "VARCHAR(8) COLLATE utf8mb4_0900_as_cs", "VARCHAR(8) COLLATE utf8mb4_bin", "VARBINARY(8)"],
+)  # fmt: skip
+def test_an_index_finds_what_a_scan_does(client, column):
+    texts = ["a", "A", "ä", "b", "ss", "ß", "Straße", "Strasse", "a\t", "é", "e\u0301", "", "a b", "abcdefgh", "ABCDEFGH", "中"]
+    rows = ", ".join([f"({number}, '{text}', '{text}')" for number, text in enumerate(texts + [f"z{n}" for n in range(200)])])
+    run(client, f"CREATE TABLE t (id INT PRIMARY KEY, keyed {column}, plain {column}, KEY (keyed))", f"INSERT t VALUES {rows}")
+    tests = [f"= '{text}'" for text in texts] + ["IN ('ß', 'A')", "BETWEEN 'A' AND 'a'", "BETWEEN 'a' AND 'ä'", "< 'a\t'"]
+    for is_planned, test in itertools.product((False, True), tests):
+        run(client, f"SET plan_all_statements = {is_planned}")
+        found = [sorted(run(client, f"SELECT id FROM t WHERE {name} {test}")) for name in ("keyed", "plain")]
+        assert found[0] == found[1], (is_planned, test)
+
+
+def test_a_foreign_key_that_innodb_would_misread_is_refused(client):
+    run(client, "CREATE TABLE parent (code CHAR(4) PRIMARY KEY) COLLATE utf8mb4_0900_ai_ci")
+    child = "CREATE TABLE child (code {}, FOREIGN KEY (code) REFERENCES parent (code)) COLLATE utf8mb4_0900_ai_ci"
+    assert errno(client, child.format("VARCHAR(4)")) == 1235
+    run(client, child.format("CHAR(6)"), "SET foreign_key_checks = 0", "DROP TABLE parent")
+    assert errno(client, "CREATE TABLE parent (code VARCHAR(4) PRIMARY KEY) COLLATE utf8mb4_0900_ai_ci") == 1235
+
+
+def test_a_utf8mb3_client_keeps_four_byte_characters(client, item):
+    run(client, "SET NAMES utf8mb3")
+    for is_planned in (False, True):
+        run(client, f"SET plan_all_statements = {is_planned}", f"UPDATE item SET name = '😀{is_planned}' WHERE id = 1")
+        assert run(client, "SELECT name FROM item WHERE id = 1") == [(f"😀{is_planned}",)]
+
+
+def test_a_view_needs_its_definers_privileges_on_both_routes(client, item):
+    run(client, "CREATE OR REPLACE USER author", "GRANT SELECT ON item TO author")
+    assert run(client, "CREATE DEFINER = author VIEW v AS SELECT id FROM item", "SELECT COUNT(*) FROM v") == [(3,)]
+    run(client, "REVOKE SELECT ON item FROM author")
+    assert errno(client, "SELECT COUNT(*) FROM v") == 1356
+    run(client, "DROP USER author")
+
+
+PAGED = (
+    "CREATE TABLE post (id INT PRIMARY KEY, topic INT, day INT, votes INT, slug INT UNIQUE, KEY (topic, day), KEY (day))",
+    "INSERT INTO post SELECT seq, seq % 3, seq * 7 % 5, seq * 11 % 4, IF(seq % 2, NULL, seq) FROM seq_1_to_90",
+    "CREATE TABLE tag (post INT, name INT, KEY (post)) SELECT seq % 40 + 1 AS post, seq AS name FROM seq_1_to_90",
+    "CREATE VIEW posts AS SELECT * FROM post",
+)
+
+
+@pytest.mark.parametrize(
+    ("query", "passes"),
+    [
+        ("SELECT id FROM post ORDER BY votes", True), ("SELECT * FROM post ORDER BY day DESC", True),
+        ("SELECT id, votes v FROM post p WHERE topic = 1 ORDER BY v DESC, -day", True), ("SELECT id, votes FROM post ORDER BY 2", True),
+        ("SELECT id FROM post ORDER BY slug", True), ("SELECT name FROM tag ORDER BY post DIV 9", True),
+        ("SELECT id, name FROM post LEFT JOIN tag ON tag.post = post.id ORDER BY votes", True),
+        ("SELECT post FROM tag GROUP BY post ORDER BY COUNT(*)", True), ("SELECT DISTINCT votes, id DIV 2 FROM post ORDER BY votes", True),
+        ("SELECT votes, id FROM post UNION SELECT day, id FROM post ORDER BY votes", True), ("SELECT id FROM posts ORDER BY votes", False),
+    ],
+)  # fmt: skip
+def test_pages_of_equal_values_neither_repeat_nor_skip_rows(group, client, query, passes):
+    group.leave_xa_mode()
+    whole, before = run(client, *PAGED, query), passed(client)
+    pages = [run(client, f"{query} LIMIT 7{f' OFFSET {offset}' * bool(offset)}") for offset in range(0, len(whole), 7)]
+    assert Counter(itertools.chain(*pages)) == Counter(whole)
+    assert passed(client) - before == len(pages) * passes
+
+
+def test_a_page_still_follows_an_index(group, client):
+    group.leave_xa_mode()
+    run(
+        client,
+        *PAGED,
+        "INSERT INTO post (id, topic, day) SELECT seq, seq % 3, seq % 50 FROM seq_100_to_3000",
+        "ANALYZE TABLE post",
+    )
+    for query in (
+        "SELECT * FROM post ORDER BY day DESC LIMIT 5", "SELECT * FROM post ORDER BY topic LIMIT 2, 3",
+        "SELECT * FROM post WHERE topic = 1 ORDER BY day DESC LIMIT 5 FOR UPDATE", "SELECT * FROM post ORDER BY slug DESC LIMIT 5",
+        "SELECT p.*, (SELECT COUNT(*) FROM tag WHERE post = p.id) FROM post p ORDER BY p.day LIMIT 5",
+        "SELECT * FROM post p LEFT JOIN post q ON q.id = p.votes ORDER BY p.day LIMIT 5 OFFSET 5",
+    ):  # fmt: skip
+        before = passed(client)
+        assert "filesort" not in str(run(client, f"EXPLAIN {query}")) and passed(client) > before, query
+
+
+def test_a_prepared_page_outlasts_a_change_of_the_key(group, client):
+    node = group.node
+    run(client, PAGED[0], PAGED[1])
+    address = {"host": node.host, "port": node.port, "user": node.user, "password": node.password, "database": "relay"}
+    with mysql.connector.connect(**address, autocommit=True, use_pure=True) as binary, binary.cursor(prepared=True) as cursor:
+        query = "SELECT slug FROM post ORDER BY votes LIMIT ? OFFSET ?"
+        for change in ("DO 0", "ALTER TABLE post RENAME COLUMN id TO number"):
+            run(client, change)
+            cursor.execute(query, [2, 1])
+            assert cursor.fetchall() == [(8,), (12,)]
+
+
+@pytest.mark.parametrize("collation", ["utf8mb4_general_ci", "utf8mb4_0900_ai_ci", "utf8mb4_0900_as_cs", "latin1_german2_ci"])
+def test_the_candidates_of_a_search_include_all_that_it_finds(client, standalone, collation):
+    dice, words = (
+        Random(1),
+        "straße Strasse STRASSE müller mueller muller Æon aeon café cafe the database databases x_1 l'été".split(),
+    )
+    words += ["cafe\u0301", "ﬁne", "fine", "中文字", "𝐟𝐢𝐧𝐞", "😀"] * collation.startswith("utf8")
+    texts = [" ".join(dice.sample(words, 2)).replace("'", "''") for _ in range(120)]
+    script = [
+        f"CREATE TABLE doc (id INT PRIMARY KEY, a TEXT, b TEXT, FULLTEXT (a, b)) COLLATE {collation}",
+        "INSERT INTO doc VALUES (0, NULL, 'cafe'), " + ", ".join([f"({n}, '{texts[n]}', '{texts[-n]}')" for n in range(1, 60)]),
+    ]
+    searches = [f'"{word}"' for word in words] + [
+        f"'{each}' IN BOOLEAN MODE" for each in ("stras*", "+cafe -muller", '"the database"', ">aeon <fine ~cafe", "-cafe")
+    ]
+    with standalone.connect() as local:
+        run(local, "CREATE OR REPLACE DATABASE relay", "USE relay", *script)
+        run(client, script[0], "BEGIN", script[1])  # an index of MariaDB would not have the rows yet
+        for search, test in zip(searches * 2, itertools.cycle(["", " > 0", " > -1"]), strict=False):
+            match = f"MATCH (a, b) AGAINST ({search})"
+            query = f"SELECT id, {match} FROM doc WHERE {match}{test} ORDER BY id"
+            assert run(client, query) == run(local, query), query
+
+
+def test_a_search_fetches_only_its_candidates(group, client):
+    run(client, "CREATE TABLE place (id INT PRIMARY KEY, name TEXT, at GEOMETRY NOT NULL, FULLTEXT (name), SPATIAL KEY (at))")
+    run(client, "INSERT INTO place SELECT seq, CONCAT('name', seq, 'x ', REPEAT('filler ', 99)), POINT(seq, 1) FROM seq_1_to_500")
+    for condition, expected in (
+        ("MATCH (name) AGAINST ('name77x')", [77]),
+        ("ST_Intersects(at, ST_GeomFromText('LINESTRING(7 1, 8 1)'))", [7, 8]),
+        ("MBRContains(ST_GeomFromText('POLYGON((0 0, 0 2, 1.5 2, 1.5 0, 0 0))'), at)", [1]),
+    ):
+        [(_, before)] = group.server.query("SHOW GLOBAL STATUS LIKE 'Bytes_sent'")
+        assert run(client, f"SELECT id FROM place WHERE {condition} AND name <> ''") == [(each,) for each in expected]
+        [(_, after)] = group.server.query("SHOW GLOBAL STATUS LIKE 'Bytes_sent'")
+        assert int(after) - int(before) < 150_000  # all rows have 350 kB
+
+
 def test_generated_statements_have_one_answer(group):
     group.leave_xa_mode()
-    with closing(one_answer.Comparison(group.node)) as comparison:
+    with closing(one_answer.Comparison(group.node, rounds=extent(2, 30))) as comparison:
         found = one_answer.differences(comparison, 1, extent(150, 200_000), extent(0, 2000))
         assert [*itertools.islice(found, 3)] == []
 
@@ -155,7 +290,7 @@ def test_generated_statements_have_one_answer(group):
 def test_every_entry_is_equal_on_both_engines(group):
     group.leave_xa_mode()
     made = Grammar(Random())
-    with closing(one_answer.Comparison(group.node)) as comparison:
+    with closing(one_answer.Comparison(group.node, rounds=1)) as comparison:
         for compare, makers in (
             (comparison.statements, one_answer.makers_of),
             (comparison.definitions, one_answer.definition_makers_of),

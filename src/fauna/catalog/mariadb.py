@@ -11,7 +11,7 @@ from fauna.catalog.schema import Catalog, Table, View
 from fauna.parser import ast, parse
 from fauna.parser.deparse import quote_name
 from fauna.parser.trees import walk
-from fauna.sqltypes import BLOBS, TEXTS, Kind
+from fauna.sqltypes import BLOBS, TEXTS, Kind, SqlType
 
 SHARED: Final = "fauna_cluster"
 """The internal database of agents and query nodes in the replica group."""
@@ -42,6 +42,21 @@ def server_collation(collation: str) -> str:
     """Return MariaDB's name for a collation of the catalog."""
     name = public_name(collation)
     return SUBSTITUTE_COLLATIONS.get(name, name)
+
+
+def is_padded(sql_type: SqlType) -> bool:
+    """Tell whether it is a CHAR with a NO PAD collation, whose index compares values with their trailing spaces."""
+    return sql_type.kind is Kind.CHAR and "nopad" in server_collation(sql_type.collation)
+
+
+def has_uneven_weights(collation: str) -> bool:
+    """Tell whether texts of different lengths can be equal in a NO PAD collation, as `ß` and `ss` are."""
+    return any(word in server_collation(collation) for word in ("uca", "unicode"))
+
+
+def code_pattern(length: int) -> str:
+    """Return a regular expression for the ASCII codes that fill a CHAR.  Only ligatures would equal one with another length."""
+    return f"(?!.*[Ss][Ss])[ -~]{{{max(length - 1, 0)}}}[!-~]"
 
 
 def needs_row_key(table: Table, *, sharded: bool = False) -> bool:

@@ -483,6 +483,9 @@ class FullTextRelevance(Operation):
     unused_counts: object = None
 
 
+MAY_MEET: Final = "may_meet"
+MAY_HAVE_WORDS: Final = "may_have_words"
+"""The functions of `sql.bind.queries.candidates`.  Operands: a column, and what is searched for."""
 SUM_OF_WORD_COUNTS: Final = LibraryAggregate("FT_COUNTS")
 """The aggregate over the `FullTextRelevance.counts` of disjoint rows."""
 WORD_COUNTS: Final = "WORD COUNTS"

@@ -60,7 +60,7 @@ def traced(session: Session, statement: ast.Statement, slots: SlotTypes) -> Boun
     # In SYSTEM, MariaDB's choice between the two instants of a repeated hour depends on the season in which it started.
     is_fixed = zone == "UTC" or zone[0] in "+-" or zone == "SYSTEM" and not system_zone_repeats_hours()
     tables = [table for table, _ in context.tables.values()]
-    return BoundStatement(statement, context.trace, session.scope.settings, tables, is_fixed, slots.literals)
+    return BoundStatement(statement, context.trace, session.scope.settings, tables, is_fixed, slots.literals, session.database)
 
 
 def _undecided(statement: ast.Statement) -> ast.Statement:

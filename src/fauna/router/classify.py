@@ -36,6 +36,7 @@ class Route:
     digest         its key in the plan cache, if it has one
     segmented      it is an INSERT whose later rows have other digests
     names_partitions  it has a PARTITION clause
+    tie_break      the sort keys that have been added to its text
     shard          the shard that it passes through to, if the cluster has several; otherwise -1
     """
 
@@ -59,6 +60,7 @@ class Route:
     shard: int = -1
     segmented: bool = False
     names_partitions: bool = False
+    tie_break: str = ""
 
 
 LOCAL: Final = Route()

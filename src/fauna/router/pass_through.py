@@ -5,13 +5,13 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Final, NamedTuple
 
-from fauna.catalog.mariadb import UNREADABLE_VIEW, is_alias, is_on_server
+from fauna.catalog.mariadb import is_alias, is_on_server
+from fauna.catalog.mariadb_reach import escaped_by_triggers, escaped_table
 from fauna.catalog.schema import Catalog, Column, Procedure, Sequence, Table, View, is_reserved
 from fauna.ddl.mariadb.collations import unsupported_collations
 from fauna.ddl.mariadb.definitions import has_long_float_default
 from fauna.ddl.mariadb.fills import is_zoned_constant
-from fauna.parser import parse, parse_flags_of
-from fauna.parser.lexer import QUOTED, WORD, tokenize
+from fauna.parser import parse
 from fauna.router.classify import Route
 from fauna.router.references import Name, StatementReferences
 from fauna.session.privileges.row_visibility import is_held
@@ -105,39 +105,37 @@ class PassThrough:
             if relation is None or isinstance(relation, Sequence) or is_reserved(key[0]) or any(map(is_alias, key)):
                 return _Relation()
             relations[key] = _Relation()  # a view that reads itself
-            known = relations[key] = _of_table(relation) if isinstance(relation, Table) else self._of_view(catalog, relation)
+            known = relations[key] = (
+                _of_table(catalog, relation) if isinstance(relation, Table) else self._of_view(catalog, relation)
+            )
         return known
 
     def _of_view(self, catalog: Catalog, view: View) -> _Relation:
         own = frozenset([(view.schema, view.name)])
         if not is_on_server(catalog, view):
             return _Relation()
-        if view.mariadb_only and not (catalog.is_secured or any(c.secret for table in catalog.tables() for c in table.columns)):
-            return _Relation(Engines.MARIADB, Engines.MARIADB, below=own)
-        if view.text == UNREADABLE_VIEW:  # its tables are unknown
-            return _Relation()
+        if view.mariadb_only:
+            engines = [escaped_table(catalog, view.mariadb_only, writes=writes) is None for writes in (False, True)]
+            reads, writes = [Engines.MARIADB if is_safe else Engines.QUERY_NODE for is_safe in engines]
+            return _Relation(reads, writes, below=own)
         used = StatementReferences(parse(view.text))
         keys = [(schema or view.schema, name) for schema, name in used.relations]
         if used.with_clauses > 1 and any(key[1].lower() in used.with_names and catalog.relation(*key) for key in keys):
             return _Relation()  # MariaDB may read the table where the binder reads the WITH query
         keys = [key for key in keys if key[1].lower() not in used.with_names or catalog.relation(*key) is not None]
         inner = [self._relation(catalog, key) for key in keys]
-        if view.mariadb_only:
-            is_local = any(catalog.routine("FUNCTION", schema or view.schema, name) for schema, name in used.functions)
-        else:
-            is_local = used.needs_query_node or bool(used.functions)
-        reads = max([Engines.MARIADB if view.mariadb_only else Engines.BOTH, *[each.reads for each in inner]])
-        if is_local or any(each.secured is not None for each in inner):
+        reads = max([Engines.BOTH, *[each.reads for each in inner]])
+        if used.needs_query_node or used.functions or any(each.secured is not None for each in inner):
             reads = Engines.QUERY_NODE
         writes = max([reads, *[each.writes for each in inner]]) if reads is Engines.MARIADB else Engines.QUERY_NODE
         return _Relation(reads, writes, None, own.union(*[each.below for each in inner]))
 
 
-def _of_table(table: Table) -> _Relation:
+def _of_table(catalog: Catalog, table: Table) -> _Relation:
     reads = Engines.MARIADB if table.mariadb_only or unsupported_collations(table) else Engines.BOTH
     if any(column.secret for column in table.columns):
         reads = Engines.QUERY_NODE
-    is_plain = all(trigger.mariadb_only for trigger in table.triggers)
+    is_plain = all(trigger.mariadb_only for trigger in table.triggers) and escaped_by_triggers(catalog, table) is None
     is_plain = is_plain and (reads is Engines.MARIADB or all(map(_has_default_on_server, table.columns)))
     secured = table if table.row_security.enabled else None
     return _Relation(reads, reads if is_plain else Engines.QUERY_NODE, secured, frozenset([(table.schema, table.name)]))
@@ -170,9 +168,5 @@ def _are_only_on_server(session: State, route: Route) -> bool:
 
 
 def _runs_on_server(catalog: Catalog, routine: Procedure) -> bool:
-    """Tell whether MariaDB may run a routine. One of its tables may have got an ENCRYPTED column since it was created."""
-    if not routine.mariadb_only:
-        return False
-    encrypted = {table.name for table in catalog.tables() if any(column.is_encrypted for column in table.columns)}
-    tokens = tokenize(routine.body, parse_flags_of(routine.sql_mode)) if encrypted else ()
-    return not any(token.kind in (WORD, QUOTED) and token.value in encrypted for token in tokens)
+    """Tell whether MariaDB may run a routine. It would ignore the policies, secret columns and triggers of its tables."""
+    return routine.mariadb_only and escaped_table(catalog, routine.body) is None

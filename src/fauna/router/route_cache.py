@@ -31,14 +31,14 @@ class Routes:
     def __init__(self) -> None:
         self._by_digest: BoundedCache[tuple[str, int, str], Route] = BoundedCache(ROUTES_MAX)
         self._by_text: BoundedCache[tuple[str, int, str], Route] = BoundedCache(TEXTS_MAX)
-        self._variants: BoundedCache[tuple[int, bool, int], tuple[Route, Route]] = BoundedCache(ROUTES_MAX)
+        self._variants: BoundedCache[tuple[int, bool, int, str], tuple[Route, Route]] = BoundedCache(ROUTES_MAX)
 
-    def variant(self, route: Route, *, passes: bool = True, shard: int = -1) -> Route:
+    def variant(self, route: Route, *, passes: bool = True, shard: int = -1, tie_break: str = "") -> Route:
         """Return a copy of a route with these fields.  Copying takes longer than the rest of routing."""
-        key = id(route), passes, shard
+        key = id(route), passes, shard, tie_break
         found = self._variants.get(key)
         if found is None:
-            found = route, replace(route, passes=passes, shard=shard)  # keeping the original keeps its id unique
+            found = route, replace(route, passes=passes, shard=shard, tie_break=tie_break)  # the original keeps its id unique
             self._variants.put(key, found)
         return found[1]
 

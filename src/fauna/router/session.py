@@ -50,6 +50,7 @@ from fauna.session.long_planning import LONG_CHARACTERS
 from fauna.session.privileges.restrictions import check_restrictions
 from fauna.session.session import Session
 from fauna.session.status.session_counters import PASSED
+from fauna.sql.pass_through.tie_breaks import with_tie_break
 from fauna.sql.pass_through.verdict import Verdict
 
 _UTF8: Final = ("utf8mb4", "utf8mb3")
@@ -160,8 +161,15 @@ class RouterSession:
             route = replace(route, command=CALLING_QUERY, is_repeatable=False)
         if to_any_shard and session.storage.catalog.slots.shards > 1:
             route = self._on_its_shard(route, text, find_shard or partial(only_shard, session, text))
-        if not self.may_pass(route, text, arguments):
+        verdict = self._admitting(route, text, arguments)
+        if verdict is None:
             return self._shared.routes.variant(route, passes=False), sent
+        if verdict.tie_break:
+            is_sendable = verdict.tie_break.isascii() or session.variables.values["character_set_client"] in _UTF8
+            is_kept = arguments is not None and route.shard >= 0  # a shard would keep the text beyond a change of the keys
+            if is_kept or not is_sendable or (ordered := with_tie_break(text, verdict.tie_break)) is None:
+                return self._shared.routes.variant(route, passes=False), sent
+            route, text = self._shared.routes.variant(route, shard=route.shard, tie_break=verdict.tie_break), ordered
         if len(text) > LONG_CHARACTERS and (stopped := session.watch.stop_reason()) is not None:
             raise stopped  # MariaDB has not seen the statement, so it cannot stop it
         if route.translated:
@@ -191,18 +199,25 @@ class RouterSession:
         is_reachable = shard is not None and shards.is_up(shard) and (self.is_synced or shards.is_up(0))
         return self._shared.routes.variant(route, shard=shard) if shard is not None and is_reachable else route
 
-    def may_pass(self, route: Route, text: str, arguments: Arguments | None = None) -> bool:
-        """Tell whether a statement may pass through now.  arguments: those of a prepared statement.  Raise SlowBinding."""
+    def may_pass(self, route: Route, text: str, arguments: Arguments) -> bool:
+        """Tell whether an execution of a statement that was prepared for this route may pass through.  Raise SlowBinding."""
+        verdict = self._admitting(route, text, arguments)
+        return verdict is not None and verdict.tie_break == route.tie_break
+
+    def _admitting(self, route: Route, text: str, arguments: Arguments | None) -> Verdict | None:
+        """Return the verdict if a statement may pass through now."""
         session = self.session
         self._store.note_catalog()
         if not (self._is_transaction_shared(route) and self._are_settings_shared(route)):
-            return False
+            return None
         if route.controls:
-            return True
+            return _ONLY_ON_SERVER
         verdict = self.verdict(route, text, arguments)
         if verdict is None or verdict.guards and not admits(verdict, text, session.scope.flags, arguments):
-            return False
-        return session.security.granted_privileges is None or self._is_authorised(route, text)
+            return None
+        if session.security.granted_privileges is None:
+            return verdict if not verdict.reads_views or self._permission.allows(text, session.scope.flags) else None
+        return verdict if self._is_authorised(route, text) else None
 
     def verdict(self, route: Route, text: str, arguments: Arguments | None = None) -> Verdict | None:
         """Return the verdict under whose guards MariaDB may run a statement; None if the query node must.
@@ -218,7 +233,7 @@ class RouterSession:
         if verdict is UNSUPPORTED and route.names_partitions and session.security.granted_privileges is None:
             return _ONLY_ON_SERVER  # the query node cannot compute the hash of every partitioning key
         if engines is Engines.MARIADB or arguments is not None and arguments.is_pending:
-            return _ONLY_ON_SERVER if verdict.is_harmless else None
+            return Verdict("", tie_break=verdict.tie_break) if verdict.is_harmless else None
         return None if verdict.unlisted else verdict
 
     def _is_transaction_shared(self, route: Route) -> bool:

@@ -211,6 +211,7 @@ class _Writer(ExpressionWriter):
         require(place is None or place.positions or row_id)
         shard = place.shard_of([row[position] for position in place.positions] or [row_id]) if place is not None else 0
         require(not any(map(Codec.has_two_codes, layout.codecs, values, strict=False)))
+        require(not layout.has_decomposed_key(dict(enumerate(values))))
         parents = [*self._parents(values, shard)] if self._execution.checks_parents else []
         return DirectWrite(shard, layout, layout.insert([layout.row_text(values)]), insert_id=insert_id, parents=parents)
 

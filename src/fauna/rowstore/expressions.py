@@ -138,6 +138,8 @@ class ExpressionWriter:
                 return f"({f' {operator} '.join(self._compared(args, collation, looks_up=operator == '='))})"
             case ops.Between(collation, negated), args:
                 value, low, high = self._compared(args, collation)
+                if args[0].type.kind in CHARS:  # MariaDB takes bounds that are equal in their own collation for one value
+                    return f"({'NOT ' * negated}({value} >= {low} AND {value} <= {high}))"
                 return f"({value} {'NOT ' * negated}BETWEEN {low} AND {high})"
             case ops.Among([collation], negated), [_, _, *_] as args:
                 value, *listed = self._compared(args, collation, looks_up=not negated)
@@ -168,6 +170,7 @@ def literal_of(value: Stored, codec: Codec | None) -> str:
         require(isinstance(value, int))
         return str(value)
     require(codec.accepts(value) and not (codec.padded and str(value).endswith(" ")))  # under NOT, an index takes that for equal
+    require(not codec.may_miss(value))
     return codec.literal(value)
 
 

@@ -11,7 +11,7 @@ from typing import Final
 from fauna.catalog.mariadb import compared_on_server
 from fauna.rowstore.layout import Layout
 from fauna.rowstore.row_numbers import RowNumbers
-from fauna.rowstore.scans import ROWID, Argument, Scan, condition_text, misordered_probe, page_text
+from fauna.rowstore.scans import CANDIDATES, ROWID, Argument, Scan, condition_text, misordered_probe, page_text
 from fauna.rowstore.server import RawRow
 from fauna.rowstore.tables import FetchedRow
 from fauna.sql.runtime.collation import casefold_key
@@ -40,8 +40,8 @@ class Fetcher:
         self._ask = ask
         self._numbers = numbers
         self._first_rows = first_rows
-        self._starts: Counter[tuple[int, Scan]] = Counter()
-        self._cached: dict[tuple[int, Scan], _CachedTable] = {}
+        self._starts: Counter[tuple[object, ...]] = Counter()
+        self._cached: dict[tuple[object, ...], _CachedTable] = {}
 
     def forget(self) -> None:
         """Drop the cache, because the transaction has changed rows."""
@@ -49,7 +49,7 @@ class Fetcher:
 
     def rows(self, layout: Layout, scan: Scan, arguments: Sequence[Argument], lock: str) -> Iterator[FetchedRow]:
         """Start a scan. `lock` is the locking clause of its queries."""
-        cached = None if lock else self._cached_table(layout, scan)
+        cached = None if lock else self._cached_table(layout, scan, arguments)
         found = cached.matching(arguments) if cached is not None else None
         if found is not None:
             return iter(found)
@@ -110,15 +110,19 @@ class Fetcher:
         probe = "" if scan.by_bytes or is_queue else misordered_probe(layout, scan, conditions)
         return bool(probe and self._ask(layout, probe + lock))
 
-    def _cached_table(self, layout: Layout, scan: Scan) -> _CachedTable | None:
-        """Return the whole table if the scan is repeated often enough and the table is small enough."""
-        name = layout.table.id, scan
+    def _cached_table(self, layout: Layout, scan: Scan, arguments: Sequence[Argument]) -> _CachedTable | None:
+        """Return the whole table, or all candidates of a search, if the scan is repeated often and they are few enough."""
+        searches = [
+            condition_text(layout.codecs[position], operator, argument) or "TRUE"
+            for (position, operator), argument in zip(scan.conditions, arguments, strict=True) if operator in CANDIDATES
+        ]  # fmt: skip
+        name = layout.table.id, scan, *searches
         self._starts[name] += 1
         starts = self._starts[name]
         if starts in (_LOOKUPS_BEFORE_CACHING if scan.indexed else (2,)) and name not in self._cached and layout.key:
             most = _CACHED_ROWS_MAX if layout.long.isdisjoint(scan.fetched) else _CACHED_LONG_ROWS_MAX
             most = min(most, starts * _ROWS_PER_LOOKUP) if scan.indexed else most
-            rows = list(islice(self._pages(layout, scan._replace(order=scan.order or layout.key_order), (), ""), most + 1))
+            rows = list(islice(self._pages(layout, scan._replace(order=scan.order or layout.key_order), searches, ""), most + 1))
             if len(rows) <= most:
                 self._cached[name] = _CachedTable(layout, scan, rows)
         return self._cached.get(name)

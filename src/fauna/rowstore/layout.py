@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Final, NamedTuple
+from unicodedata import normalize
 
 from fauna.catalog.mariadb import ROW_KEY, has_zoned_expressions
 from fauna.catalog.placement import placement_of
@@ -12,6 +13,7 @@ from fauna.catalog.schema import Column, Index, Table
 from fauna.catalog.sqlite.columns import ROWID, column_class, column_collation
 from fauna.parser.deparse import quote_name
 from fauna.rowstore.values import Codec
+from fauna.sql.runtime.collation import casefold_key
 from fauna.sqltypes import BLOBS, BYTES, CHARS, DATETIMES, FLOATS, INTEGERS, TEXTS, Kind, Stored, varbinary
 
 Key = tuple[Stored, ...]
@@ -86,6 +88,7 @@ class Layout:
         self.identity = self.key or tuple([at for at, column in enumerate(table.columns) if not column.generated])
         self.rowid = self.position(table.rowid_column) if table.rowid_column is not None else -1
         self.shard_key = tuple([self.position(column) for column in placement_of(table).columns])
+        self._composing = [at for at in self.shard_key if sharded and "_0900_as_" in table.columns[at].sql_type.collation]
         self.auto = self.position(table.auto_column) if table.auto_column is not None else -1
         self.long = frozenset([at for at, column in enumerate(table.columns) if column.sql_type.kind in _LONG])
         key_parts = table.primary_key.parts if table.primary_key is not None else ()
@@ -100,6 +103,11 @@ class Layout:
     def writing_row_key(self) -> Layout:
         """Return the layout whose inserts also have a value for the hidden row key."""
         return Layout(self.table, writes_row_key=True)
+
+    def has_decomposed_key(self, values: Mapping[int, Stored]) -> bool:
+        """Tell whether a shard key hashes unlike its composed form, which MariaDB's collation takes for equal."""
+        texts = [(casefold_key(self.table.columns[at].sql_type.collation), values.get(at)) for at in self._composing]
+        return any(isinstance(text, str) and key(text) != key(normalize("NFC", text)) for key, text in texts)
 
     def position(self, column: Column) -> int:
         return self._positions[column.name.lower()]

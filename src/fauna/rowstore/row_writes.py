@@ -135,6 +135,8 @@ class RowWriter:
         table = layout.table
         if table.foreign_keys and self.note_values is not None:
             self.note_values(layout, values)
+        if layout.has_decomposed_key(values):
+            raise unsupported("a decomposed letter in a shard key with a 0900_as collation; normalize the text to NFC")
         for at, value in values.items():
             column = table.columns[at]
             if value is None and not column.nullable:

@@ -6,18 +6,24 @@ the previous one, so a query that stops early fetches and locks few rows.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Collection, Mapping, Sequence
+from math import isfinite
 from typing import Final, NamedTuple
 
 from fauna.catalog.mariadb import compared_on_server
+from fauna.ir.operations import MAY_HAVE_WORDS, MAY_MEET
+from fauna.parser.deparse import quote_name
 from fauna.rowstore.layout import Layout, OrderPart, Path
-from fauna.rowstore.values import Codec, as_utf8_bytes
+from fauna.rowstore.values import Codec, as_utf8_bytes, text_literal
+from fauna.sql.functions.geometry import bound
 from fauna.sqltypes import CHARS, Stored
 
 ROWID: Final = -1
 """The position of a rowid that the row store has assigned."""
 EQUALITIES: Final = frozenset({"=", "IN", "IS", "IS NULL"})
 RANGES: Final = frozenset({"<", "<=", ">", ">="})
+CANDIDATES: Final = (MAY_MEET, MAY_HAVE_WORDS)
 Argument = Stored | set[Stored]
 _LISTED_MAX: Final = 65_536
 # Estimates in rows; a round trip costs as much as transferring `_ROUND_TRIP` rows.
@@ -61,7 +67,7 @@ class Scan(NamedTuple):
 def is_usable(codec: Codec, operator: str, collation: str) -> bool:
     """Tell whether MariaDB can test a comparison in this SQLite collation without losing a row."""
     column = codec.column
-    if operator in ("IS NULL", "IS NOT NULL"):
+    if operator in ("IS NULL", "IS NOT NULL", *CANDIDATES):
         return True
     if column.sql_type.kind in CHARS and not column.is_encrypted and collation != column.sql_type.collation:
         return collation in ("BINARY", compared_on_server(column.sql_type.collation)) and operator in EQUALITIES
@@ -74,6 +80,8 @@ def plan_scan(layout: Layout, conditions: Sequence[Condition], wanted: Sequence[
     scans = [_along(layout, path, tuple(conditions), wanted) for path in paths]
     scan = min(scans, key=lambda each: (each.rows, not each.is_sorted))
     fetched = {*used, *layout.identity, *[part.position for part in scan.order]}
+    if any(operator in CANDIDATES for _, operator in conditions):  # a join should start with this scan
+        scan = scan._replace(rows=min(scan.rows, _ROWS_PER_RANGE), cost=scan.cost - scan.rows // 2)
     return scan._replace(fetched=tuple(sorted(fetched)))
 
 
@@ -120,16 +128,37 @@ def condition_text(codec: Codec, operator: str, argument: Argument) -> str | Non
     """Return a condition for MariaDB: "" if it cannot test this argument, and None if no row can match."""
     if operator in ("IS NULL", "IS NOT NULL"):
         return f"{codec.name} {operator}"
+    if operator in CANDIDATES:
+        return _candidates_text(codec, operator, argument)
     if isinstance(argument, set):
         values = [value for value in argument if value is not None]
         if len(values) > _LISTED_MAX or not all(map(codec.accepts, values)):
             return ""
+        if any(map(codec.may_miss, values)):
+            return f"({' OR '.join(sorted([codec.equals_any_length(str(value)) for value in values]))})"
         return f"{codec.name} IN ({', '.join(sorted(map(codec.literal, values)))})" if values else None
     if argument is None:
         return f"{codec.name} IS NULL" if operator == "IS" else None
     if not codec.accepts(argument):
         return ""
+    if operator in EQUALITIES and codec.may_miss(argument):
+        return codec.equals_any_length(str(argument))
     return f"{codec.name} {'=' if operator in EQUALITIES else operator} {codec.literal(argument)}"
+
+
+def _candidates_text(codec: Codec, operator: str, argument: Argument) -> str:
+    """Return a condition of `bind.queries.candidates`.  A value that MariaDB cannot read makes its row a candidate."""
+    if operator == MAY_MEET:
+        box = [bound(which, argument) for which in ("x0", "y0", "x1", "y1")] if isinstance(argument, bytes) else [None]
+        if not all(each is not None and isfinite(each) for each in box):
+            return ""
+        corners = "Point({:.17e}, {:.17e}), Point({:.17e}, {:.17e})".format(*box)
+        return f"IFNULL(MBRIntersects({codec.name}, LineString({corners})), 1)"
+    if not isinstance(argument, str):
+        return ""
+    columns, pattern = json.loads(argument)
+    text = f"CONVERT(CONCAT_WS(' ', {', '.join(map(quote_name, columns))}) USING utf8mb4) COLLATE utf8mb4_bin"
+    return f"IFNULL({text} REGEXP {text_literal(pattern)} OR {text} NOT REGEXP _utf8mb4'^', 1)"
 
 
 def page_text(layout: Layout, scan: Scan, conditions: Sequence[str], last: Mapping[int, Stored] | None, rows: int) -> str:

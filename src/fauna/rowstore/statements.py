@@ -12,6 +12,7 @@ from typing import Any, Final, Protocol
 import apsw
 
 from fauna.catalog.literals import quote_name
+from fauna.catalog.mariadb_reach import escaped_by_triggers
 from fauna.catalog.schema import Catalog, Column, Table, is_reserved
 from fauna.ddl.mariadb.system_zone import checked_system_zone
 from fauna.errors import SqlError, error, unsupported
@@ -270,6 +271,11 @@ class Transaction(RemoteTransaction):
 
     def send(self, layout: Layout, statements: Sequence[str], *, strict: bool) -> list[Reply]:
         """Write rows, and raise the first error. The replies have warnings if MariaDB computes columns of the table."""
+        if layout.zoned and escaped_by_triggers(self.host.catalog, layout.table) is not None:
+            raise unsupported(
+                f"writing {layout.table.name}, whose trigger only MariaDB understands and could bypass a row policy, a secret "
+                "column or another trigger; drop that trigger, or create it again"
+            )
         if not layout.has_generated:
             return self.run_on(layout, statements, Effect.WRITES, self.prefix(layout, statements, strict=strict))
         prefix = self.prefix(layout, statements, strict=strict, sql_notes=1, max_error_count=WARNINGS_MAX)

@@ -13,7 +13,7 @@ from typing import Any, Final, Protocol
 import apsw
 
 from fauna.rowstore.layout import Layout, OrderPart
-from fauna.rowstore.scans import ROWID, Argument, Condition, Scan, is_usable, plan_scan
+from fauna.rowstore.scans import CANDIDATES, ROWID, Argument, Condition, Scan, is_usable, plan_scan
 from fauna.sqltypes import Stored
 
 FetchedRow = tuple[Stored, ...]
@@ -27,6 +27,7 @@ _OPERATORS: Final = {
     apsw.SQLITE_INDEX_CONSTRAINT_IS: "IS",
     apsw.SQLITE_INDEX_CONSTRAINT_ISNULL: "IS NULL",
     apsw.SQLITE_INDEX_CONSTRAINT_ISNOTNULL: "IS NOT NULL",
+    **dict(enumerate(CANDIDATES, apsw.SQLITE_INDEX_CONSTRAINT_FUNCTION)),
 }
 _LAST_FLAGGED: Final = 63  # SQLite's flag for this column stands for all later ones too
 
@@ -57,6 +58,10 @@ class RemoteTable:
 
     def Disconnect(self) -> None:
         pass
+
+    def FindFunction(self, name: str, arguments: int) -> tuple[int, Callable[..., int]] | None:
+        """Have SQLite offer the functions that only narrow a scan as its conditions."""
+        return (apsw.SQLITE_INDEX_CONSTRAINT_FUNCTION + CANDIDATES.index(name), lambda *_: 1) if name in CANDIDATES else None
 
     def BestIndexObject(self, info: apsw.IndexInfo) -> bool:
         layout, conditions = self.layout, []

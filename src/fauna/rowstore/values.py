@@ -10,10 +10,11 @@ from collections.abc import Callable
 from datetime import date
 from functools import partial
 from typing import Any, Final
+from unicodedata import category
 
 from fauna.catalog.charsets import charset_of, unfit_bytes
 from fauna.catalog.collation_revisions import is_outdated, public_name
-from fauna.catalog.mariadb import server_collation
+from fauna.catalog.mariadb import code_pattern, has_uneven_weights, is_padded, server_collation
 from fauna.catalog.schema import Column
 from fauna.catalog.values import TIME_MAX_US, format_scaled, format_time
 from fauna.errors import unsupported
@@ -85,8 +86,8 @@ class Codec:
         is_substitute = server_collation(held.collation) != public_name(held.collation) or is_outdated(held.collation)
         self.ordered = not (column.is_encrypted or column.declared or held.kind in CHARS and is_substitute)
         collation = server_collation(held.collation) if held.kind in CHARS else ""
-        self.padded = held.kind is Kind.CHAR and "nopad" in collation
-        self.ties_nul = "nopad" in collation and not ("uca" in collation or "unicode" in collation or column.is_encrypted)
+        self.padded = is_padded(held)
+        self.ties_nul = "nopad" in collation and not (has_uneven_weights(held.collation) or column.is_encrypted)
 
     def literal(self, value: Stored) -> str:
         return "NULL" if value is None else self._encode(value)
@@ -98,6 +99,19 @@ class Codec:
         if isinstance(value, str) and self._type.kind in CHARS:
             return f"{as_utf8_bytes(self.name)} = {_bytes(_utf8(value))}"
         return f"{self.name} = {self._encode(value)}"
+
+    def may_miss(self, value: Stored) -> bool:
+        """Tell whether looking a value up in an index could miss equal ones of another length."""
+        held = self._type
+        return self.padded and has_uneven_weights(held.collation) and not re.fullmatch(code_pattern(held.length), str(value))
+
+    def equals_any_length(self, text: str) -> str:
+        """Return an equality for a value that `may_miss`.  The index serves a range around it, up to its last letter."""
+        exact, start = f"CONCAT({self.name}) = {text_literal(text)}", text[: self._type.length]
+        if not start or category(start[-1]) not in ("Lu", "Ll", "Nd") and not "\u4e00" <= start[-1] <= "\u9fa5":
+            return exact
+        low, high = text_literal(start[:-1]), text_literal(start[:-1] + "\uffff")
+        return f"({self.name} >= {low} AND {self.name} <= {high} AND {exact})"
 
     def has_two_codes(self, value: Stored) -> bool:
         """Tell whether a value has a backslash of sjis, which is x'5c' from an sjis client and x'815f' from any other."""

@@ -68,3 +68,10 @@ def test_texts_that_mariadb_calls_equal_are_duplicates_on_any_shard(client):
     assert run(client, "SELECT * FROM t") == [(first, composed, 3)]
     assert run(client, f"REPLACE {row}", "SELECT * FROM t") == [(other, decomposed, 0)]
     assert errno(client, f"INSERT INTO t (id, s) VALUES ({ON[0][2]}, 'a{composed}'), ({ON[1][2]}, 'a{decomposed}')") == 1062
+
+
+def test_a_shard_key_that_would_hash_unlike_its_equal_is_refused(client):
+    run(client, "CREATE TABLE word (s VARCHAR(9) COLLATE utf8mb4_0900_as_cs PRIMARY KEY)")
+    run(client, "INSERT INTO word VALUES ('й'), ('e\u0301')")
+    for _ in range(4):  # later ones are direct writes
+        assert errno(client, "INSERT INTO word VALUES ('и\u0306')") == 1235

@@ -95,7 +95,7 @@ class SharedSettings:
         parts = [f"NAMES {client}" + f" COLLATE {collation}" * is_own]
         parts += [f"character_set_results={results or 'NULL'}"] * (results != client)
         parts += [f"collation_connection={connection}"] * (not is_own or connection != collation)
-        return ", ".join(parts)
+        return ", ".join(parts).replace("utf8mb3", "utf8mb4")  # the local session lets four-byte characters through too
 
 
 @lru_cache(maxsize=16)

@@ -19,6 +19,7 @@ from fauna.catalog.schema import Table
 from fauna.catalog.sqlite import store
 from fauna.ddl.mariadb import server_expressions
 from fauna.ddl.mariadb.alter import converts_timestamps, unsupported_method
+from fauna.ddl.mariadb.collations import must_pad_alike
 from fauna.ddl.mariadb.fills import adds_varying_default, locked_for_fill
 from fauna.ddl.mariadb.plan import Change, rename_refusal, server_plan
 from fauna.ddl.mariadb.script import Name, Script
@@ -194,6 +195,8 @@ class ClusterDdl:
         locked: Sequence[Name] = ()
         if planned.commits:
             _must_compute_alike(session, change)
+        if planned.commits and not change.is_sharded:
+            must_pad_alike(draft, change.after)
         if planned.commits and isinstance(statement, ast.AlterTable) and (tables := change.altered(statement)) is not None:
             change.fills = server_expressions.session_fills(*tables, _changed_settings(session), partial(evaluate, session))
             if not change.is_sharded:  # with several shards, the fill runs on a copy of the closed table

@@ -188,7 +188,7 @@ class _Planner:
 
 
 def _counts_words(node: QueryOp) -> bool:
-    return any(isinstance(each.expr, AggregateOp) and each.expr.name == WORD_COUNTS for each in node.query.outputs)
+    return any(each.name == WORD_COUNTS for each in node.query.outputs)
 
 
 def _streamed(select: BoundSelect, by_row: bool) -> Layout:

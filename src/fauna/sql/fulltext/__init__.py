@@ -4,6 +4,7 @@ words      the tokens that an index stores for a text
 syntax     the parser of searches, following InnoDB
 matching   the translation of a search to an expression for SQLite's FTS5
 relevance  the relevance of a row
+candidates a regular expression for the rows that a search may find
 callbacks  the functions through which SQLite calls this package
 
 Index definitions are in `ddl.sqlite.fulltext_keys`, the binding of MATCH in `sql.bind.expressions.fulltext`,

@@ -4,14 +4,18 @@ ft_words(rules, column, …)                          the tokens of a row, for t
 ft_search(rules, mode, text)                        the FTS5 expression for MATCH
 ft_rank(index, name, rules, mode, text, counts)     a row's relevance, by the word counts or else by those of the index
 ft_relevance(rules, mode, text, counts, column, …)  the relevance of a row that is in no index
+ft_matches(rules, mode, text, column, …)            whether the search finds such a row
 ft_index_counts(rules, mode, text, name)            the word counts of an index; see `relevance.counts_text`
 ft_row_counts(rules, mode, text, column, …)         the word counts of one row
+ft_among(counts, rows)                              the word counts of a table, given those of its candidates
+ft_candidates(rules, mode, columns, text, floor)    the second argument of may_have_words; see `bind.queries.candidates`
 a_ft_counts(counts)                                 the sum of word counts
 a_ft_expanded(text, column, …, rules)               a text, followed by each distinct word of all rows
 """
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 from functools import partial
 from itertools import zip_longest
@@ -21,6 +25,7 @@ from typing import Any, Final
 import apsw
 
 from fauna import deferred
+from fauna.ir.operations import MAY_HAVE_WORDS, MAY_MEET
 from fauna.shard.supervisor import supervised
 from fauna.shard.work_meter import SLICE_BYTES, work_meter_of
 from fauna.sql.fulltext.words import Rules, cut, indexer, is_found, runs, spelled
@@ -34,6 +39,8 @@ def register_fulltext(connection: apsw.Connection) -> None:
     for name, function, arguments in _FUNCTIONS:
         connection.create_scalar_function(name, _paced(connection, function), arguments, deterministic=True)
     connection.create_scalar_function("ft_index_counts", partial(_index_counts, connection), 4)
+    for name, function, arguments in _OF_CANDIDATES:
+        connection.create_scalar_function(name, function, arguments, deterministic=True)
     connection.create_aggregate_function("a_ft_counts", _summed_counts, 1)
     connection.create_aggregate_function("a_ft_expanded", _expanded, -1)
     connection.register_fts5_function("ft_rank", _ranking(connection))
@@ -46,7 +53,7 @@ def _paced(connection: apsw.Connection, function: Callable[..., Any]) -> Callabl
     def run(rules: Any, *values: Any) -> Any:
         work = sum(map(length_hint, values)) * _COST
         meter.spend(work)
-        if work < SLICE_BYTES or meter.watch is None or function is _relevance:  # it keeps state in a connection
+        if work < SLICE_BYTES or meter.watch is None or function in (_relevance, _matches):  # they keep state in a connection
             return function(rules, *values)
         return supervised(meter.watch, function, (rules, *values))
 
@@ -69,6 +76,12 @@ def _relevance(rules: Any, mode: Any, text: Any, counts: Any, *columns: Any) -> 
     return 0.0 if text is None else relevance_of(columns, _text(text), rules, mode, counts)
 
 
+def _matches(rules: Any, mode: Any, text: Any, *columns: Any) -> bool:
+    from fauna.sql.fulltext.relevance import matches
+
+    return text is not None and matches(columns, _text(text), rules, mode)
+
+
 def _row_counts(rules: Any, mode: Any, text: Any, *columns: Any) -> str | None:
     from fauna.sql.fulltext.matching import search
     from fauna.sql.fulltext.relevance import counts_of_row
@@ -76,11 +89,30 @@ def _row_counts(rules: Any, mode: Any, text: Any, *columns: Any) -> str | None:
     return None if text is None else counts_of_row(columns, search(_text(text), rules, mode), rules)
 
 
+def _among(counts: Any, rows: Any) -> str | None:
+    return None if counts is None else " ".join([str(rows), *counts.split()[1:]])
+
+
+def _candidates(rules: Any, mode: Any, columns: Any, text: Any, floor: Any) -> str | None:
+    from fauna.sql.fulltext.candidates import pattern_of
+
+    is_needed = text is not None and isinstance(floor, (int, float)) and floor >= 0
+    pattern = pattern_of(_text(text), rules, mode) if is_needed else None
+    return pattern and json.dumps([json.loads(columns), pattern])
+
+
 _FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
     ("ft_words", _words, -1),
     ("ft_search", _search, 3),
     ("ft_relevance", _relevance, -1),
+    ("ft_matches", _matches, -1),
     ("ft_row_counts", _row_counts, -1),
+)
+_OF_CANDIDATES: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
+    ("ft_among", _among, 2),
+    ("ft_candidates", _candidates, 5),
+    (MAY_HAVE_WORDS, lambda column, wanted: 1, 2),
+    (MAY_MEET, lambda column, shape: 1, 2),
 )
 
 

@@ -91,7 +91,16 @@ _alone = _Alone()
 
 def relevance_of(texts: Sequence[str | None], text: str, rules: str, mode: Mode, counts: str | None = None) -> float:
     """Return the relevance of a row with these texts, which is in no index."""
-    found, weights = search(text, rules, mode), weighed(text, rules, mode, counts)
+    return _relevance(texts, search(text, rules, mode), rules, weighed(text, rules, mode, counts))
+
+
+def matches(texts: Sequence[str | None], text: str, rules: str, mode: Mode) -> bool:
+    """Tell whether a search finds such a row.  Its relevance can be 0 all the same, because `<` and `~` lower it."""
+    found = search(text, rules, mode)
+    return _relevance(texts, found, rules, [(number, 1.0, 0.0) for number in range(len(found.weights))]) > 0
+
+
+def _relevance(texts: Sequence[str | None], found: Search, rules: str, weights: Weights) -> float:
     if not found.weights:
         return 0.0
     if found.is_any_word:

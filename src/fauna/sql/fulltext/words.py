@@ -102,6 +102,11 @@ def _spelling(collation: str) -> tuple[Spell, bool]:
     return (lambda text: text.translate(table)), plain
 
 
+def spelling_of(collation: str) -> Spell:
+    """Return a collation's folding function, which folds each character by itself."""
+    return _spelling(collation)[0]
+
+
 @cache
 def _word() -> re.Pattern[str]:
     """Build the pattern of a word: letters, digits and underscores, with their combining marks."""

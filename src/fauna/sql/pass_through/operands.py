@@ -42,6 +42,7 @@ class Operand(NamedTuple):
     is_column  it is a column, and not computed from one
     argument   the number of the literal or parameter that it is, whose value differs between executions
     fixed      the text of a literal that has no such number
+    is_unindexed  it is a table's column that no index has
     """
 
     letter: str
@@ -49,6 +50,11 @@ class Operand(NamedTuple):
     is_column: bool = False
     argument: int | None = None
     fixed: str | None = None
+    is_unindexed: bool = False
+
+    @property
+    def may_have_index(self) -> bool:
+        return self.is_column and not self.is_unindexed
 
     @property
     def is_constant(self) -> bool:
@@ -64,7 +70,10 @@ def operand_of(node: Typed, *, fixed_zone: bool) -> Operand:
         letter = "m"
     elif letter == "o" and isinstance(node, (Const, Slot)):  # the client's text, which is converted where it is used
         letter = "s"
-    return Operand(letter, node.type, isinstance(node, ColumnRef))
+    if not isinstance(node, ColumnRef) or node.table is None or node.column is None:
+        return Operand(letter, node.type, isinstance(node, ColumnRef))
+    indexed = {part.column.lower() for index in node.table.indexes for part in index.parts}
+    return Operand(letter, node.type, True, is_unindexed=node.column.name.lower() not in indexed)
 
 
 def letter_of(sql_type: SqlType, form: str, *, fixed_zone: bool) -> str:

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final, NamedTuple
 
 from fauna.catalog.collation_revisions import public_name
+from fauna.catalog.mariadb import code_pattern, has_uneven_weights, is_padded
 from fauna.catalog.schema import Column, Table
 from fauna.ir.expressions import ColumnRef, Const, Op, Slot, Typed
 from fauna.nodes import replace
@@ -21,6 +22,7 @@ from fauna.sql.bind.context import SessionScope
 from fauna.sql.bind.expressions.forms import column_form
 from fauna.sql.bind.trace import Trace
 from fauna.sql.pass_through import allow_list as listed
+from fauna.sql.pass_through import tie_breaks
 from fauna.sql.pass_through.allow_list import Entry
 from fauna.sql.pass_through.operands import Operand, letter_of, operand_of
 from fauna.sqltypes import Kind
@@ -54,6 +56,7 @@ class BoundStatement(NamedTuple):
     tables: Sequence[Table] = ()
     fixed_zone: bool = True
     normalized: bool = False
+    database: str | None = None
 
 
 class Guard(NamedTuple):
@@ -69,12 +72,16 @@ class Verdict(NamedTuple):
     unlisted      the first part that is not on the allow-list, or ""
     is_harmless   whatever its types, it has nothing with which a short text can crash or stall MariaDB
     returns_bits  it has a BIT column, which MariaDB sends as bytes or as digits
+    reads_views   it reads a view, whose definer needs privileges too
+    tie_break     the sort keys that its text must get; see `tie_breaks`
     """
 
     unlisted: str
     is_harmless: bool = False
     guards: tuple[Guard, ...] = ()
     returns_bits: bool = False
+    reads_views: bool = False
+    tie_break: str = ""
 
     def admits(self, texts: Callable[[int], Iterable[str]]) -> bool:
         """Check the guards.  texts: gives an argument's values, of which NULL has none and a long IN list many."""
@@ -93,10 +100,10 @@ def verdict_of(bound: BoundStatement) -> Verdict:
     try:
         judge.statement()
     except _Unlisted as found:
-        return Verdict(str(found), is_harmless)
+        return Verdict(str(found), is_harmless, tie_break=judge.tie_break)
     except RecursionError:
         return Verdict("its depth", is_harmless)
-    return Verdict("", is_harmless, tuple(judge.guards), judge.returns_bits)
+    return Verdict("", is_harmless, tuple(judge.guards), judge.returns_bits, bool(bound.trace.stored), judge.tie_break)
 
 
 def unlisted_in_definition(expr: ast.Expr, trace: Trace, table: Table, column: Column | None) -> str:
@@ -291,6 +298,8 @@ class _Expressions:
         """Judge the branches of a choice, and tell whether none is a computed DECIMAL."""
         self.apply(listed.CHOICE, values, node)
         _require(len({each.type.scale for each in values if each.letter == "T"}) < 2, f"{_described(node)} on these types")
+        has_null_parameter = any(each.letter == "N" and each.argument is not None for each in values)
+        _require(not (has_null_parameter and any(each.letter == "u" for each in values)), node)  # MariaDB makes it a DECIMAL
         return all(each.letter in "idN" for each in values)
 
     def _collate(self, node: ast.Collate) -> None:
@@ -335,6 +344,7 @@ class _Statements(_Expressions):
         is_query = isinstance(bound.statement, ast.QueryStatement)
         super().__init__(bound.trace, _OF_QUERIES if is_query else _OF_WRITES, listed.COMPARED, fixed_zone=bound.fixed_zone)
         self.returns_bits = False
+        self.tie_break = ""
         self._bound = bound
         self._refuses_zero_dates = not bound.scope.sql_mode.isdisjoint(_ZERO_MODES)
         self._nodes = {type(node) for node in walk((bound.statement, *bound.trace.stored))}
@@ -353,6 +363,7 @@ class _Statements(_Expressions):
         self._has_arguments = bound.normalized
         match bound.statement:
             case ast.QueryStatement(query):
+                self.tie_break = self._tie_break(query)
                 self._returned(self._query(query, is_outermost=True))
             case ast.Insert() as insert:
                 self._insert(insert)
@@ -389,6 +400,17 @@ class _Statements(_Expressions):
 
     def _constant_text(self, values: Sequence[Operand], constant: Operand) -> str | None:
         return listed.constant_text(values, constant)
+
+    def _compare(self, operands: Sequence[Operand], node: ast.Expr, *, is_equality: bool) -> None:
+        super()._compare(operands, node, is_equality=is_equality)
+        constants = [each for each in operands if each.is_constant and each.letter != "N"]
+        for column in [each for each in operands if each.may_have_index and each.letter in "scoy"]:
+            # An index is searched for one value if the bounds are equal in their own collation.
+            is_finer = any(each.type.collation != column.type.collation for each in constants)
+            _require(not (isinstance(node, ast.Between) and is_finer), "BETWEEN in the column's collation")
+            is_exact = isinstance(node, ast.Like) or is_equality and not has_uneven_weights(column.type.collation)
+            for constant in constants if is_padded(column.type) and not is_exact else ():
+                self._guard(constant, code_pattern(column.type.length), node)
 
     def _compare_rows(self, sides: Sequence[ast.Expr], node: ast.Expr, *, is_equality: bool) -> None:
         rows = [side.items for side in sides if isinstance(side, ast.RowExpr)]
@@ -497,7 +519,48 @@ class _Statements(_Expressions):
         if clause is not None:
             _require(not clause.recursive, "WITH RECURSIVE")
             for cte in clause.ctes:
-                self._query(cte.query)
+                self._derived(cte.query)
+
+    def _derived(self, query: ast.Query) -> None:
+        _require(not self._tie_break(query), "a derived table that is a page of rows with equal values")
+        self._query(query)
+
+    def _tie_break(self, query: ast.Query) -> str:
+        """Return the further sort keys that a query needs for stable pages."""
+        if not isinstance(query, (ast.Select, ast.SetOperation)) or query.limit is None or not query.order_by:
+            return ""
+        found = self._trace.queries.get(id(query))
+        if found is None:
+            raise _Unlisted("a page of this query")
+        by_all_columns = tie_breaks.by_all_columns(len(found[1].outputs))
+        if isinstance(query, ast.SetOperation):
+            return by_all_columns
+        if not query.group_by and _has_own_aggregate(query):
+            return ""
+        order = [replace(key, expr=self._meant(key.expr, query)) for key in query.order_by]
+        leaves = list(tie_breaks.leaves_of(query.source))
+        named = [each for each in leaves if isinstance(each, ast.NamedTable) and ast.Cte not in self._nodes]
+        stored = {(table.schema, table.name): table for table in self._bound.tables}
+        tables = {
+            tie_breaks.alias_of(each): table
+            for each in named if (table := stored.get((each.table.schema or self._bound.database or "", each.table.name)))
+        }  # fmt: skip
+        is_of_tables = len(tables) == len(leaves)
+        if query.group_by or query.distinct:
+            groups = [self._meant(key.expr, query) for key in query.group_by] or [item.expr for item in query.items]
+            return "" if tie_breaks.orders_groups(query, order, groups, tables if is_of_tables else {}) else by_all_columns
+        _require(len(tables) == len(named), "a page of a view")  # sorting by all columns would not use its tables' indexes
+        return tie_breaks.by_row_keys(query, order, tables) if is_of_tables else by_all_columns
+
+    def _meant(self, key: ast.Expr, select: ast.Select) -> ast.Expr:
+        """Return the selected expression that an alias or a position stands for, or else the key itself."""
+        items = select.items
+        if isinstance(key, ast.Name) and len(key.parts) == 1:
+            return next((item.expr for item in items if _name_of(item) == key.parts[0].lower()), key)
+        if not isinstance(key, ast.Literal) or not isinstance(key.value, int) or not 0 < key.value <= len(items):
+            return key
+        self._guard(self._written(key, Operand("i")), str(key.value), key)
+        return key if any(isinstance(item.expr, ast.Star) for item in items[: key.value]) else items[key.value - 1].expr
 
     def _limit(self, limit: ast.Limit | None) -> None:
         _require(limit is None or not limit.ties, "WITH TIES")
@@ -512,7 +575,7 @@ class _Statements(_Expressions):
             case ast.NamedTable(system_time=None):
                 pass
             case ast.DerivedTable(query, alias, (), False, None) if alias != ast.PARENTHESIZED:
-                self._query(query)
+                self._derived(query)
             case ast.Join(left, right, _, on, using, False):
                 self._source(left)
                 self._source(right)
@@ -585,6 +648,12 @@ class _Statements(_Expressions):
         _require(not is_unchecked, f"the assignment to {column.name}")
         allowed = listed.CONSTANT_STORES if _is_given(node) or value.letter == "N" else listed.STORES
         _require(is_copy or target in allowed.get(value.letter, ""), f"the assignment to {column.name}")
+
+
+def _has_own_aggregate(select: ast.Select) -> bool:
+    nodes = list(walk((*select.items, *select.order_by, select.having)))
+    inner = {id(each) for node in nodes if isinstance(node, ast.Query) for each in walk(node)}
+    return any(isinstance(node, ast.AggregateCall) and id(node) not in inner for node in nodes)
 
 
 def _is_given(node: Typed) -> bool:

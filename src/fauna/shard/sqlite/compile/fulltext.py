@@ -16,8 +16,8 @@ def searched(operation: FullTextRelevance, operands: Sequence[str]) -> str:
     if operation.counts:
         return f"(SELECT ft_index_counts({search}, '{index}'))" if index else f"ft_row_counts({search}, {', '.join(texts)})"
     if not index:
-        relevance = f"ft_relevance({search}, {counts}, {', '.join(texts)})"
-        return f"({relevance} <> 0)" if operation.tests else relevance
+        row = ", ".join(texts)
+        return f"ft_matches({search}, {row})" if operation.tests else f"ft_relevance({search}, {counts}, {row})"
     matching = f"FROM {index} WHERE {index} MATCH ft_search({search})"
     if operation.tests:
         return f"({rowid} IN (SELECT rowid {matching}) AND {rowid} IS NOT NULL)"  # false for the NULL row of an outer join

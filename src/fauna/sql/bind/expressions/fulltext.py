@@ -21,10 +21,21 @@ from fauna.ir.expressions import (
     Typed,
     conjuncts,
 )
-from fauna.ir.operations import SUM_OF_WORD_COUNTS, WORD_COUNTS, Extreme, FullTextRelevance, LibraryAggregate, OneValue
+from fauna.ir.operations import (
+    SUM_OF_WORD_COUNTS,
+    WORD_COUNTS,
+    CallbackFunction,
+    Count,
+    Extreme,
+    FullTextRelevance,
+    LibraryAggregate,
+    OneValue,
+)
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.coerce import to_text
+from fauna.sql.bind.queries.candidates import may_have_words
 from fauna.sql.bind.queries.searched_columns import Origin
 from fauna.sql.bind.security.hashed import must_not_have
 from fauna.sql.fulltext.words import Rules
@@ -62,26 +73,34 @@ def match(binder: Binder, node: ast.Match) -> Typed:
     context = binder.context
     if (context.remote or context.catalog.slots.shards > 1) and index.physical and not is_unwritten:
         if (index.physical, mode, against) not in context.word_counts:
-            context.word_counts[index.physical, mode, against] = _word_counts(
-                context.new_alias(), table, index, operation, against
-            )
+            context.word_counts[index.physical, mode, against] = _word_counts(context, table, index, operation, against)
         counts = context.word_counts[index.physical, mode, against]
     return Op(DOUBLE_TYPE, False, "MATCH", (against, rowid, counts, *texts), operation)
 
 
-def _word_counts(alias: str, table: Table, index: Index, operation: FullTextRelevance, against: Typed) -> Typed:
+def _word_counts(context: BindContext, table: Table, index: Index, operation: FullTextRelevance, against: Typed) -> Typed:
     """Return a subquery for the word counts of a table that no single index covers.
 
     An index gives the same counts for each of its rows, so MAX picks them, and `distribute` adds up those of the shards."""
-    columns = [table.by_name[part.column.lower()] for part in index.parts]
+    alias, columns = context.new_alias(), [table.by_name[part.column.lower()] for part in index.parts]
     texts = [ColumnRef(each.sql_type, True, alias, each.physical, each.name, table.name, table, each) for each in columns]
     operands = (against, _NO_COUNTS, _NO_COUNTS, *texts)
     counts = Op(against.type, True, "MATCH", operands, replace(operation, counts=True))
     total = AggregateOp(
         against.type, True, WORD_COUNTS, (counts,), Extreme(greatest=True) if operation.index else SUM_OF_WORD_COUNTS
     )
-    query = BoundSelect((OutputColumn("", "k1", total),), TableSource(table, alias, table.name), aggregate=True)
-    return QueryOp(against.type, True, "SUBQUERY", (), OneValue(), query)
+    candidates = next(may_have_words(counts), None) if context.remote else None
+    of_rows = _aggregated(total, TableSource(table, alias, table.name), candidates)
+    if candidates is None:
+        return of_rows
+    count = AggregateOp(BIGINT_TYPE, False, "COUNT", (), Count())
+    rows = _aggregated(count, TableSource(table, context.new_alias(), table.name), None)
+    return Op(against.type, True, "MATCH", (of_rows, rows), CallbackFunction("ft_among"))
+
+
+def _aggregated(total: AggregateOp, source: TableSource, where: Typed | None) -> Typed:
+    query = BoundSelect((OutputColumn(WORD_COUNTS, "k1", total),), source, where, aggregate=True)
+    return QueryOp(total.type, True, "SUBQUERY", (), OneValue(), query)
 
 
 def _columns(binder: Binder, node: ast.Match) -> list[ColumnRef]:

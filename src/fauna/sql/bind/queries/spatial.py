@@ -9,6 +9,7 @@ from typing import Final
 from fauna.ir.expressions import BoundSelect, ColumnRef, Op, Typed, all_of, conjuncts, is_constant
 from fauna.ir.operations import Near, NotZero, Same
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.queries.candidates import may_match, may_meet
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE
 
 _MEETING: Final = frozenset(
@@ -18,15 +19,17 @@ _MEETING: Final = frozenset(
 
 
 def nearby(context: BindContext, select: BoundSelect) -> BoundSelect:
-    """Add an index condition before each term that compares a SPATIAL key's column with a constant."""
-    if select.where is None or context.remote:
+    """Add an index condition for each term that compares a SPATIAL key's column with a constant; on a cluster, `candidates`."""
+    if select.where is None:
         return select
     terms = conjuncts(select.where)
-    found = [near for term in terms for near in _near(term)]
+    found = [near for term in terms for near in _near(term, is_remote=context.remote)]
+    if context.remote:
+        found += [each for term in terms for each in may_match(term)]
     return replace(select, where=all_of([*found, *terms])) if found else select
 
 
-def _near(term: Typed) -> Iterator[Typed]:
+def _near(term: Typed, *, is_remote: bool) -> Iterator[Typed]:
     while isinstance(term, Op) and isinstance(term.operation, (NotZero, Same)):
         term = term.args[0]  # strip the conversion to a truth value
     if not isinstance(term, Op) or term.name not in _MEETING:
@@ -35,7 +38,7 @@ def _near(term: Typed) -> Iterator[Typed]:
     for column, shape in ((one, other), (other, one)):
         index = _key_of(column)
         if isinstance(column, ColumnRef) and index and is_constant(shape):
-            yield Op(BOOL_TYPE, False, "NEAR", (shape, _rowid(column)), Near(index))
+            yield may_meet(column, shape) if is_remote else Op(BOOL_TYPE, False, "NEAR", (shape, _rowid(column)), Near(index))
             return
 
 
