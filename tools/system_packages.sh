@@ -51,6 +51,7 @@ if [ "$purpose" = test ]; then
   need mariadb-backup have mariadb-backup
   need etcd-server have etcd
   need haproxy have haproxy
+  need percona-toolkit have pt-online-schema-change
   need chromium have chromium
   need default-libmysqlclient-dev eval 'have mariadb_config || have mysql_config'
   need pkg-config have pkg-config

@@ -301,6 +301,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("innodb_ft_min_token_size", 3, "global", read_only=True),
     Variable("innodb_ft_max_token_size", 84, "global", read_only=True),
     Variable("innodb_stats_auto_recalc", True, "global", _boolean),
+    Variable("innodb_stats_persistent", True, "global", read_only=True),
     Variable("innodb_ft_server_stopword_table", None, "global"),
     Variable("innodb_ft_user_stopword_table", None),
     Variable("innodb_large_prefix", "ON", "global", read_only=True),
