@@ -40,16 +40,18 @@ class HybridClock:
     Its value is microseconds since 1970 UTC, or the previous value plus one if the system clock has not advanced or has gone
     back.
 
-    record   called while the system clock is far behind, with its time, this clock's, and the time at which that was found
+    commit_us  returns the time of a new commit: `next_us`, unless a ledger has replaced it to give its source's times
+    record     called while the system clock is far behind, with its time, this clock's, and the time at which that was found
     """
 
-    __slots__ = ("_behind_since_us", "_clock", "_last_us", "_lock", "record")
+    __slots__ = ("_behind_since_us", "_clock", "_last_us", "_lock", "commit_us", "record")
 
     def __init__(self, clock: Clock | None = None) -> None:
         self._clock: Clock = clock if clock is not None else SystemClock()
         self._last_us = 0
         self._behind_since_us = 0
         self._lock = threading.Lock()
+        self.commit_us: Callable[[], int] = self.next_us
         self.record: Callable[[int, int, int], None] | None = None
 
     def next_us(self) -> int:

@@ -459,15 +459,18 @@ class Database(_Queries):
 
     # ── history ──
 
-    def changes(self, from_: str | datetime | None = None, tables: Iterable[str] = (), *, follow: bool = False) -> ChangeStream:
-        """Iterate over committed changes. Each event is a dict in Debezium's envelope format with a `.position`.
+    def changes(
+        self, from_: str | datetime | None = None, tables: Iterable[str] = (), *, follow: bool = False, format: str | None = None
+    ) -> ChangeStream:
+        """Iterate over committed changes. Each event is a dict with a `.position`.
 
         from_    where to start: after an event's position, at a block 'shard:height', at a time, 'start' or 'now'. The
                  default is 'start', or 'now' with `follow`
         tables   only these tables, as 'database.table' (or 'table' in the connection's database)
         follow   keep waiting for new changes instead of ending after the last one
+        format   'debezium' for the events that Debezium's consumers read
         """
-        return ChangeStream(self._link, from_, [self._qualified(table) for table in tables], follow=follow)
+        return ChangeStream(self._link, from_, [self._qualified(table) for table in tables], follow=follow, format=format)
 
     def history(self, table: str, *key: Any) -> Rows:
         """Return the versions of the row with this primary key, newest first.

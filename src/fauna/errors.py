@@ -334,6 +334,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "NO_SUCH_TRANSACTION": (1397, "XAE04", "XAER_NOTA: Unknown transaction '{}'; fauna.transactions lists them"),
     "NO_LEDGER": (1429, "HY000", "No ledger of shard {} has the history up to {} UTC ({})"),
     "LEDGER_LOST": (1429, "HY000", "The ledger of {} has failed ({}); repeat the statement"),
+    "IN_HISTORY_GAP": (1525, "HY000", "The table's rows are not known, because its history has a gap {}"),
     "HISTORY_GAP": (1525, "HY000", "Row versions may be missing or inexact, because the history has a gap {}"),
     "PAST_VALUE_UNFIT": (1525, "HY000", "An old value of column '{}' does not fit its later type; read it with AS OF"),
     "FUNCTION_OF_PRESENT": (

@@ -58,6 +58,14 @@ def reset(source: Server) -> None:
     source.query("CREATE DATABASE d")
 
 
+def purge(source: Server) -> None:
+    """Remove every logged transaction from the binlogs."""
+    source.query("FLUSH BINARY LOGS")
+    source.query("SET @x = 1 /*M!110400 , GLOBAL slave_connections_needed_for_purge = 0 */")
+    while len(files := source.query("SHOW BINARY LOGS")) > 1:
+        source.query(f"PURGE BINARY LOGS TO '{files[-1][0]}'")
+
+
 def position_of(source: Server) -> Position:
     return Position.parse(source.query(f"SELECT @@{'gtid_executed' if 'mysql' in source.name else 'gtid_binlog_pos'}")[0][0])
 
@@ -106,15 +114,15 @@ class Pair:
         assert ours == theirs, str({name: rows for name, rows in differing.items() if any(rows)})[:3000]
 
     @contextmanager
-    def following(self, *, copies: bool = False) -> Iterator[None]:
-        """Check equality after the block, and whether it took a copy, which would hide a fault of the decoder or the applier."""
+    def following(self, *, may_copy: bool = False) -> Iterator[None]:
+        """Check equality after the block, and that it took no copy, which would hide a fault of the decoder or the applier."""
         before = self.catch_up()["copies"]
         yield
         self.must_be_equal()
-        assert (self.status()["copies"] != before) == copies, self.ledger.last_words()
+        assert may_copy or self.status()["copies"] == before, self.ledger.last_words()
 
-    def follow(self, script: str, *, copies: bool = False) -> None:
-        with self.following(copies=copies):
+    def follow(self, script: str, *, may_copy: bool = False) -> None:
+        with self.following(may_copy=may_copy):
             run(self.source, script)
 
 

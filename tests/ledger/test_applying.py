@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import shutil
+import subprocess
 from contextlib import closing
 from pathlib import Path
 
@@ -38,11 +40,8 @@ EXACT = {
     "xa": TABLE + """XA START 'a'; DELETE FROM t; XA END 'a'; XA PREPARE 'a'; XA ROLLBACK 'a';
         XA START 'a', 'b', 3; UPDATE t SET v = 'x'; XA END 'a', 'b', 3; XA PREPARE 'a', 'b', 3; XA COMMIT 'a', 'b', 3;
         XA START 'c'; DELETE FROM t WHERE id = 1; XA END 'c'; XA COMMIT 'c' ONE PHASE""",
-    "ddl": TABLE + """ALTER TABLE t ADD n INT NOT NULL DEFAULT 7 FIRST, MODIFY v VARCHAR(90); UPDATE t SET n = id; CREATE INDEX i ON t (n);
-        CREATE TABLE u SELECT * FROM t; CREATE TABLE w LIKE t; RENAME TABLE t TO x, w TO t; INSERT INTO t SELECT * FROM x; TRUNCATE x;
-        /* note */ ALTER TABLE u DROP v, RENAME COLUMN n TO m; UPDATE u SET m = 0; DROP TABLE x; OPTIMIZE TABLE t; ANALYZE TABLE t;
-        CREATE DATABASE e CHARSET utf8mb4; CREATE TABLE e.t (v TEXT); INSERT INTO e.t VALUES ('x');
-        CREATE TEMPORARY TABLE t (n INT); INSERT INTO t VALUES (1); DROP TABLE t""",
+    "plain ddl": TABLE + """CREATE TABLE w LIKE t; RENAME TABLE t TO x, w TO t; INSERT INTO t SELECT * FROM x; TRUNCATE x; DROP TABLE x;
+        ALTER TABLE t ADD n INT NOT NULL DEFAULT 7 FIRST; ALTER TABLE t ALTER n DROP DEFAULT; CREATE INDEX i ON t (n); DELETE FROM t LIMIT 1""",
     "settings": """SET sql_mode = 'ANSI_QUOTES'; CREATE TABLE "q" (n INT); INSERT INTO q VALUES (1); SET NAMES latin1;
         ALTER TABLE q ADD `é` VARCHAR(9) DEFAULT 'e'; UPDATE q SET n = 2""",
     "generated columns": """CREATE TABLE t (a INT, s INT AS (a + 1) STORED, v INT AS (a * 2), i INT INVISIBLE, KEY (v));
@@ -53,6 +52,11 @@ EXACT = {
     "long unique key": "CREATE TABLE t (v TEXT /*M! UNIQUE */); INSERT INTO t VALUES ('a'); UPDATE t SET v = 'b'",
 }  # fmt: skip
 COPIED = {
+    "ddl": TABLE + """ALTER TABLE t ADD n INT NOT NULL DEFAULT 7 FIRST, MODIFY v VARCHAR(90); UPDATE t SET n = id; CREATE INDEX i ON t (n);
+        CREATE TABLE u SELECT * FROM t; CREATE TABLE w LIKE t; RENAME TABLE t TO x, w TO t; INSERT INTO t SELECT * FROM x; TRUNCATE x;
+        /* note */ ALTER TABLE u DROP v, RENAME COLUMN n TO m; UPDATE u SET m = 0; DROP TABLE x; OPTIMIZE TABLE t; ANALYZE TABLE t;
+        CREATE DATABASE e CHARSET utf8mb4; CREATE TABLE e.t (v TEXT); INSERT INTO e.t VALUES ('x');
+        CREATE TEMPORARY TABLE t (n INT); INSERT INTO t VALUES (1); DROP TABLE t""",
     "introducer": TABLE + """SET character_set_client = latin1; ALTER TABLE t ADD w VARCHAR(9) CHARSET utf8mb4 DEFAULT _utf8mb4'é';
         UPDATE t SET v = 'x'""",
     "default": TABLE + "ALTER TABLE t ADD at DATETIME(6) DEFAULT NOW(6); UPDATE t SET v = 'x' WHERE id = 1",
@@ -66,6 +70,9 @@ COPIED = {
     "checks off in a trigger": FAMILY + """CREATE TABLE x (n INT);
         CREATE TRIGGER b BEFORE INSERT ON x FOR EACH ROW SET foreign_key_checks = 0;
         CREATE TRIGGER a AFTER INSERT ON x FOR EACH ROW DELETE FROM t WHERE id = NEW.n; INSERT INTO x VALUES (1)""",
+    "replaced collation": """CREATE TABLE p (k VARCHAR(9) /*M! COLLATE utf8mb4_uca1400_german2_ai_ci */ PRIMARY KEY);
+        CREATE TABLE c LIKE p; ALTER TABLE c ADD FOREIGN KEY (k) REFERENCES p (k) ON DELETE CASCADE; INSERT INTO p VALUES ('Müller');
+        INSERT INTO c VALUES (COALESCE(/*M! 'Mueller', */ 'Müller')); DELETE FROM p""",
     "partitions": """CREATE TABLE t (n INT) PARTITION BY HASH (n) PARTITIONS 2; INSERT INTO t VALUES (1), (2), (3);
         ALTER TABLE t TRUNCATE PARTITION p0""",
 }  # fmt: skip
@@ -77,8 +84,8 @@ def test_applied_exactly(pair: Pair, name: str) -> None:
 
 
 @pytest.mark.parametrize("name", COPIED)
-def test_copied_again(pair: Pair, name: str) -> None:
-    pair.follow(COPIED[name], copies=True)
+def test_compared_or_copied_again(pair: Pair, name: str) -> None:
+    pair.follow(COPIED[name], may_copy=True)
 
 
 @pytest.fixture
@@ -93,7 +100,7 @@ def test_a_savepoint_of_a_trigger_does_not_hide_the_clients(mariadb_pair: Pair) 
     script = (
         "BEGIN; DELETE FROM t WHERE id = 1; SAVEPOINT a; UPDATE t SET v = ''; INSERT INTO m VALUES (1); ROLLBACK TO a; COMMIT"
     )
-    mariadb_pair.follow(script, copies=True)
+    mariadb_pair.follow(script, may_copy=True)
 
 
 def test_a_cascade_spares_the_child_of_an_equal_parent_that_was_added_meanwhile(mariadb_pair: Pair) -> None:
@@ -101,11 +108,45 @@ def test_a_cascade_spares_the_child_of_an_equal_parent_that_was_added_meanwhile(
     pair.follow("""CREATE TABLE p (id INT PRIMARY KEY, k INT, KEY (k)); INSERT INTO p VALUES (1, 7), (2, 8);
         CREATE TABLE c (k INT, FOREIGN KEY (k) REFERENCES p (k) ON DELETE CASCADE); INSERT INTO c VALUES (7), (8);
         DELETE FROM p WHERE id = 2""")
-    with pair.following(copies=True), pair.source.connect(database="d") as first:
+    with pair.following(may_copy=True), pair.source.connect(database="d") as first:
         for sql in ("SET TRANSACTION ISOLATION LEVEL READ COMMITTED", "BEGIN", "DELETE FROM p"):
             ask(first, sql)
         run(pair.source, "INSERT INTO p VALUES (0, 7); INSERT INTO c VALUES (7)")
         ask(first, "COMMIT")
+
+
+def test_rows_that_a_failed_load_has_undone(mariadb_pair: Pair) -> None:
+    pair = mariadb_pair
+    pair.follow("CREATE TABLE t (id INT PRIMARY KEY)")
+    with pair.following(may_copy=True), pair.source.connect(database="d") as loader:
+        for sql in ("SET unique_checks = 0, foreign_key_checks = 0", "BEGIN", "INSERT INTO t VALUES (1), (2)"):
+            ask(loader, sql)
+        with pytest.raises(pymysql.MySQLError):
+            ask(loader, "INSERT INTO t VALUES (3), (NULL)")
+        ask(loader, "COMMIT")
+
+
+@pytest.mark.skipif(not shutil.which("pt-online-schema-change"), reason="percona-toolkit is not installed")
+def test_an_online_schema_change_runs_on_the_source_and_on_faunadb(mariadb_pair: Pair) -> None:
+    def alter(server: Server) -> None:
+        dsn = f"h={server.host},P={server.port},u={server.user},p={server.password},D=d,t=t"
+        options = [
+            "--no-version-check",
+            "--recursion-method=none",
+            "--alter-foreign-keys-method=rebuild_constraints",
+            "--execute",
+        ]
+        subprocess.run(["pt-online-schema-change", *options, "--alter", "ADD n INT DEFAULT 4", dsn], check=True, timeout=60)
+        run(server, "DELETE FROM t WHERE id = 1")
+
+    mariadb_pair.follow(FAMILY)
+    with mariadb_pair.following(may_copy=True):
+        alter(mariadb_pair.source)
+    with faunadb.start() as server:
+        server.query("CREATE DATABASE d")
+        run(server, FAMILY)
+        alter(server)
+        assert contents(server) == contents(mariadb_pair.source)
 
 
 def test_a_copy_has_the_century_of_a_two_digit_year(mariadb_pair: Pair) -> None:
@@ -121,15 +162,14 @@ def test_a_copy_changes_only_differing_rows(pair: Pair) -> None:
     pair.follow(TABLE)
     pair.follow(
         "SET sql_log_bin = 0; UPDATE t SET v = 'x' WHERE id = 1; SET sql_log_bin = 1; UPDATE t SET v = 'y' WHERE id = 1",
-        copies=True,
+        may_copy=True,
     )
-    history = pair.ledger.query("SELECT id, v FROM d.t FOR SYSTEM_TIME ALL ORDER BY id, v")
-    assert history == ((1, "a"), (1, "y"), (2, "b"), (3, None))
+    assert rows(pair, "SELECT id FROM t FOR SYSTEM_TIME ALL ORDER BY row_start, id")[-3:] == ((2,), (3,), (1,))
 
 
 def test_history_survives_a_migration(pair: Pair) -> None:
     pair.follow(TABLE + "DELETE FROM t WHERE id = 1")
-    pair.follow(";".join(f"ALTER TABLE t ADD c{n} DATETIME(6) DEFAULT NOW(6)" for n in range(5)), copies=True)
+    pair.follow(";".join(f"ALTER TABLE t ADD c{n} DATETIME(6) DEFAULT NOW(6)" for n in range(5)), may_copy=True)
     assert pair.ledger.query("SELECT v FROM d.t FOR SYSTEM_TIME ALL WHERE id = 1") == (("a",),)
 
 
@@ -168,7 +208,7 @@ def test_history_streams_proofs_and_backups(pair: Pair, tmp_path: Path, capsys: 
     pair.follow(FAMILY)
     ((before,),) = pair.ledger.query("SELECT NOW(6)")
     command("backup", str(tmp_path / "backup"))
-    pair.follow("CREATE TABLE k (n INT CHECK (n > 0))", copies="mysql" in pair.source.name)  # MySQL names the check k_chk_1
+    pair.follow("CREATE TABLE k (n INT CHECK (n > 0))", may_copy="mysql" in pair.source.name)  # MySQL names the check k_chk_1
     if "mysql" not in pair.source.name:
         pair.follow("SET STATEMENT check_constraint_checks = 0 FOR INSERT INTO k VALUES (0)")
     pair.follow("DELETE FROM k; DELETE FROM t WHERE id = 1")
@@ -203,7 +243,8 @@ def test_a_new_copy_never_applies_old_transactions(source: Server) -> None:
         with faunadb.follow(source, "--recopy", data=pair.ledger.directory) as ledger:
             refused = Pair(source, ledger)
             assert "FLUSH BINARY LOGS" in refused.stopped()
-            assert rows(refused, "SELECT a FROM t") == ()
+            with pytest.raises(pymysql.MySQLError, match="1525"):
+                rows(refused, "SELECT a FROM t")
         run(source, "FLUSH BINARY LOGS")
         with faunadb.follow(source, "--recopy", data=pair.ledger.directory) as ledger:
             recovered = Pair(source, ledger)

@@ -131,6 +131,10 @@ def test_unknown_events_are_refused(code: int, message: str) -> None:
         list(Decoder(True).decode(HEADER.pack(0, code, 1, HEADER.size, 0)))
 
 
+def test_an_unknown_event_is_skipped_if_it_is_flagged_as_ignorable() -> None:
+    assert not list(Decoder(False).decode(HEADER.pack(0, 43, 1, HEADER.size, 0x80)))
+
+
 def test_unknown_types_are_refused() -> None:
     with pytest.raises(BinlogError, match="d.t cannot be read: the column type 99"):
         RowDecoder(TableMap("d", "t", bytes([1, 99, 0, 0]), True), ())
@@ -143,5 +147,5 @@ def test_positions() -> None:
     domains = Position.parse("1-2-7,0-1-5")
     assert str(domains.after(Gtid("0", 6, 3))) == "0-3-6,1-2-7"
     assert domains.lacks(Position.parse("0-1-8,1-2-3,2-1-1")) == 4
-    with pytest.raises(BinlogError, match="tags"):
-        Position.parse(f"{UUID}:1:tag:1")
+    tagged = Position.parse(f"{UUID}:1-2:fix:1:3:z:7")
+    assert Gtid(f"{UUID}:fix", 3) in tagged and Gtid(UUID, 3) not in tagged and Position.parse(str(tagged)) == tagged

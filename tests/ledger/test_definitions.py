@@ -41,7 +41,7 @@ def test_only_a_difference_causes_a_copy_and_history_stays(pair: Pair, name: str
     ddl, child, expected = (DIFFERING | EQUAL)[name]
     pair.follow(FAMILY)
     ((before,),) = rows(pair, "SELECT NOW(6)")
-    pair.follow(ddl, copies=name in DIFFERING)
+    pair.follow(ddl, may_copy=name in DIFFERING)
     pair.follow("DELETE FROM p WHERE id = 1")
     assert rows(pair, f"SELECT id, a FROM {child} ORDER BY id") == expected
     assert rows(pair, f"SELECT id, a FROM c FOR SYSTEM_TIME AS OF '{before}' ORDER BY id") == BOTH
@@ -52,16 +52,16 @@ def test_only_a_difference_causes_a_copy_and_history_stays(pair: Pair, name: str
 def test_the_parent_of_a_moved_table_is_in_the_new_database(pair: Pair) -> None:
     pair.follow(
         FAMILY + "ALTER TABLE c DROP FOREIGN KEY fa; CREATE DATABASE e; CREATE TABLE e.p (PRIMARY KEY (id)) SELECT * FROM p",
-        copies=True,
+        may_copy=True,
     )
-    pair.follow("ALTER TABLE c ADD FOREIGN KEY (a) REFERENCES p (id) ON DELETE CASCADE, RENAME e.c", copies=True)
+    pair.follow("ALTER TABLE c ADD FOREIGN KEY (a) REFERENCES p (id) ON DELETE CASCADE, RENAME e.c", may_copy=True)
     pair.follow("DELETE FROM e.p WHERE id = 1; DELETE FROM d.p WHERE id = 2")
     assert rows(pair, "SELECT * FROM e.c") == SECOND
 
 
 def test_a_new_key_keeps_the_old_name_of_its_own_table(pair: Pair) -> None:
     pair.follow("CREATE TABLE t (id INT PRIMARY KEY, p INT); INSERT INTO t VALUES (1, NULL), (2, 1)")
-    pair.follow("ALTER TABLE t RENAME u, ADD FOREIGN KEY (p) REFERENCES t (id) ON DELETE CASCADE", copies=True)
+    pair.follow("ALTER TABLE t RENAME u, ADD FOREIGN KEY (p) REFERENCES t (id) ON DELETE CASCADE", may_copy=True)
     pair.follow("DELETE FROM u WHERE id = 1")
     assert rows(pair, "SELECT * FROM u") == ((2, 1),)
 
@@ -69,7 +69,7 @@ def test_a_new_key_keeps_the_old_name_of_its_own_table(pair: Pair) -> None:
 @pytest.mark.parametrize(("column", "dropped", "expected"), [("İ", "i", (1,)), ("ẞ", "ß", (1, 2))])
 def test_a_condition_uses_the_sources_equality_of_names(pair: Pair, column: str, dropped: str, expected: tuple[int, ...]) -> None:
     pair.follow(f"CREATE TABLE t (id INT, `{column}` INT); INSERT INTO t VALUES (1, 2)")
-    pair.follow(f"ALTER TABLE t DROP IF EXISTS `{dropped}`", copies=True)
+    pair.follow(f"ALTER TABLE t DROP IF EXISTS `{dropped}`", may_copy=True)
     assert rows(pair, "SELECT * FROM t") == (expected,)
 
 
@@ -86,6 +86,17 @@ def test_later_ddl_does_not_hide_a_difference(pair: Pair) -> None:
     assert rows(pair, "SELECT * FROM c") == SECOND
 
 
+def test_a_key_that_has_another_name_here_is_dropped_without_a_gap(pair: Pair) -> None:
+    """So are the numbered keys of MariaDB 12."""
+    pair.follow(FAMILY)
+    with lagging(pair):
+        rename = "ALTER TABLE c DROP FOREIGN KEY fa, ADD CONSTRAINT `1` FOREIGN KEY (a) REFERENCES p (id) ON DELETE CASCADE"
+        run(pair.source, f"SET sql_log_bin = 0; {rename}; SET sql_log_bin = 1; ALTER TABLE c DROP FOREIGN KEY `1`")
+    assert pair.status()["copies"] == "0"
+    pair.follow("DELETE FROM p")
+    assert rows(pair, "SELECT * FROM c ORDER BY id") == BOTH
+
+
 def test_lag_alone_causes_no_copy(pair: Pair) -> None:
     pair.follow(FAMILY)
     with lagging(pair):
@@ -96,7 +107,7 @@ def test_lag_alone_causes_no_copy(pair: Pair) -> None:
 
 def test_a_copy_corrects_a_display_width(pair: Pair) -> None:
     pair.follow("CREATE TABLE t (id INT PRIMARY KEY, h INT(3) ZEROFILL); INSERT INTO t VALUES (1, 4); UPDATE t SET h = 5")
-    pair.follow(UNREPEATABLE + "ALTER TABLE t MODIFY h INT(6) ZEROFILL", copies=True)
+    pair.follow(UNREPEATABLE + "ALTER TABLE t MODIFY h INT(6) ZEROFILL", may_copy=True)
     assert rows(pair, "SELECT CONCAT(h) FROM t FOR SYSTEM_TIME ALL ORDER BY h") == (("000004",), ("000005",))
 
 
@@ -104,7 +115,7 @@ def test_a_copy_corrects_the_engine_of_a_future_parent(pair: Pair) -> None:
     pair.follow(
         "CREATE TABLE p (id INT PRIMARY KEY) ENGINE MyISAM; INSERT INTO p VALUES (1), (2), (3); DELETE FROM p WHERE id = 3"
     )
-    pair.follow(UNREPEATABLE + "ALTER TABLE p ENGINE InnoDB", copies=True)
+    pair.follow(UNREPEATABLE + "ALTER TABLE p ENGINE InnoDB", may_copy=True)
     pair.follow(FAMILY[FAMILY.index("CREATE TABLE c") :] + "DELETE FROM p WHERE id = 1")
     assert rows(pair, "SELECT * FROM c") == SECOND
     assert rows(pair, "SELECT COUNT(*) FROM p FOR SYSTEM_TIME ALL") == ((3,),)
@@ -112,7 +123,7 @@ def test_a_copy_corrects_the_engine_of_a_future_parent(pair: Pair) -> None:
 
 def test_a_table_that_refuses_a_correction_is_created_again(pair: Pair) -> None:
     pair.follow("CREATE TABLE t (n INT); INSERT INTO t VALUES (1), (1)")
-    pair.follow("ALTER IGNORE TABLE t ADD UNIQUE (n)", copies=True)
+    pair.follow("ALTER IGNORE TABLE t ADD UNIQUE (n)", may_copy=True)
     assert "UNIQUE KEY `n`" in str(rows(pair, "SHOW CREATE TABLE t"))
 
 

@@ -147,18 +147,17 @@ def test_functions_that_differ_are_reported(pair: Pair, capsys: pytest.CaptureFi
 @only_mysql
 def test_a_dropped_default_is_reported(pair: Pair, capsys: pytest.CaptureFixture[str]) -> None:
     pair.follow("CREATE TABLE t (a INT, b INT DEFAULT 2); ALTER TABLE t ALTER b DROP DEFAULT")
-    assert "drops the default of the column b" in "".join(pair.ledger.output)
+    assert "`b` has no default in the source" in "".join(pair.ledger.output)
     assert main(["follow", uri(pair.source), "--check"]) == 0
     assert "`b` has no default in the source" in "".join(capsys.readouterr())
 
 
 @only_mysql
-def test_the_check_names_local_check_options_and_stricter_collations(source: Server, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_check_names_local_check_options(source: Server, capsys: pytest.CaptureFixture[str]) -> None:
     run(source, "CREATE TABLE p (k CHAR(1) PRIMARY KEY) CHARSET gb2312; CREATE VIEW v AS SELECT k FROM p WITH LOCAL CHECK OPTION")
-    run(source, "CREATE TABLE c (k CHAR(1), FOREIGN KEY (k) REFERENCES p (k) ON DELETE CASCADE) CHARSET gb2312")
     assert main(["follow", uri(source), "--check"]) == 0
     printed = "".join(capsys.readouterr())
-    assert "d.c: its foreign key actions can miss rows" in printed and "LOCAL CHECK OPTION does not apply" in printed
+    assert "LOCAL CHECK OPTION does not apply" in printed
 
 
 @only_mariadb
@@ -187,7 +186,7 @@ def test_a_copy_of_the_programs_keeps_grants_and_overdue_events(source: Server) 
         grants = pair.ledger.query("SHOW GRANTS FOR app")
         event = "CREATE EVENT {} ON SCHEDULE AT NOW() + INTERVAL 1 HOUR {} DO DO 0;"
         events = event.format("a", "") + event.format("b", "ON COMPLETION PRESERVE") + event.format("c", "DISABLE")
-        pair.follow(f"SET timestamp = 1600000000; {events}", copies=True)
+        pair.follow(f"SET timestamp = 1600000000; {events}", may_copy=True)
         query = "SELECT event_name, status FROM information_schema.events ORDER BY 1"
         assert pair.ledger.query(query) == (("a", "ENABLED"), ("b", "ENABLED"), ("c", "DISABLED"))
         assert pair.ledger.query("SHOW GRANTS FOR app") == grants
@@ -203,7 +202,7 @@ def test_ddl_in_a_versioned_comment(pair: Pair) -> None:
         "INSERT INTO t VALUES (1, 1); ALTER TABLE t ADD o INT /*!080400 DEFAULT 7 */",
         "ALTER TABLE t ADD p INT /*!80000DEFAULT 7 */",
     ):
-        pair.follow(sql, copies=True)
+        pair.follow(sql, may_copy=True)
 
 
 @pytest.mark.long
@@ -226,7 +225,7 @@ def test_events_keep_the_system_zone_of_the_source(system_zone: str, monkeypatch
 @only_mysql
 def test_every_character_of_gb18030(pair: Pair) -> None:
     points = [point for point in range(0x21, 0x10400) if not 0xD800 <= point < 0xE000]
-    pair.follow("CREATE TABLE g (a TEXT, c CHAR(3), e ENUM('模式', '女')) CHARSET gb18030", copies=True)
+    pair.follow("CREATE TABLE g (a TEXT, c CHAR(3), e ENUM('模式', '女')) CHARSET gb18030", may_copy=True)
     with pair.following(), closing(pair.source.connect(database="d")) as connection:
         for start in range(0, len(points), 100):
             ask(connection, "INSERT INTO g VALUES (%s, '一', '女')", ["".join(map(chr, points[start : start + 100]))])
@@ -250,7 +249,7 @@ def test_the_check_names_what_hides_tables_or_prevents_a_promotion(source: Serve
 @only_mysql
 def test_an_alter_that_zeroes_an_invalid_date(pair: Pair) -> None:
     pair.follow("CREATE TABLE t (a INT, d DATE); SET sql_mode = ALLOW_INVALID_DATES; INSERT t VALUES (1, '2020-02-31')")
-    pair.follow("SET sql_mode = ''; ALTER TABLE t MODIFY a BIGINT", copies=True)
+    pair.follow("SET sql_mode = ''; ALTER TABLE t MODIFY a BIGINT", may_copy=True)
 
 
 @pytest.mark.long
@@ -272,7 +271,7 @@ def test_ddl_in_the_system_time_zone_of_the_source(name: str, monkeypatch: pytes
 
 @only_mysql
 def test_transactions_that_a_dump_marks_as_purged(pair: Pair) -> None:
-    with pair.following(copies=True):
+    with pair.following(may_copy=True):
         run(pair.source, "SET sql_log_bin = 0; CREATE TABLE t (n INT); INSERT INTO t VALUES (1)")
         run(pair.source, "SET GLOBAL gtid_purged = '+11111111-1111-1111-1111-111111111111:1-5'")
 
@@ -429,7 +428,7 @@ def test_no_instant_of_the_history_has_a_wrong_sum(source: Server, script: str) 
 def test_a_restore_names_the_tables_that_were_stale(pair: Pair, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     pair.follow("CREATE TABLE t (n INT); INSERT INTO t VALUES (1)")
     run(pair.source, "SET sql_log_bin = 0; UPDATE t SET n = 2")
-    pair.follow("UPDATE t SET n = 3", copies=True)
+    pair.follow("UPDATE t SET n = 3", may_copy=True)
     ((height,),) = pair.ledger.query("SELECT MAX(height) FROM fauna.blocks")
     pair.ledger.stop()
     assert main(["backup", str(tmp_path / "backup"), "--data", str(pair.ledger.directory)]) == 0

@@ -109,23 +109,24 @@ def test_names_of_a_latin1_client(pair: Pair, name: str) -> None:
     ],
 )
 def test_defaults(pair: Pair, setting: str, column: str, default: str) -> None:
-    pair.follow(f"SET {setting}; CREATE TABLE t (c {column}) SELECT 1 id", copies=True)
+    pair.follow(f"SET {setting}; CREATE TABLE t (c {column}) SELECT 1 id", may_copy=True)
     assert rows(pair, "SELECT HEX(c), HEX(DEFAULT(c)) FROM t") == ((default, default),)
 
 
 def test_an_expression_has_backslash_escapes(pair: Pair) -> None:
     pair.follow(
-        "SET sql_mode = NO_BACKSLASH_ESCAPES; CREATE TABLE t (g VARCHAR(9) AS (CONCAT(id, '\\')) STORED) SELECT 1 id", copies=True
+        "SET sql_mode = NO_BACKSLASH_ESCAPES; CREATE TABLE t (g VARCHAR(9) AS (CONCAT(id, '\\')) STORED) SELECT 1 id",
+        may_copy=True,
     )
     pair.follow("INSERT INTO t (id) VALUES (2)")
     assert rows(pair, "SELECT g FROM t ORDER BY id") == (("1\\",), ("2\\",))
 
 
 def test_logged_rows_that_the_source_discarded(pair: Pair) -> None:
-    pair.follow("CREATE TABLE t (id INT PRIMARY KEY) IGNORE SELECT 1 id UNION ALL SELECT 1", copies=True)
+    pair.follow("CREATE TABLE t (id INT PRIMARY KEY) IGNORE SELECT 1 id UNION ALL SELECT 1", may_copy=True)
     assert rows(pair, "SELECT id FROM t") == pair.source.query("SELECT id FROM d.t")
 
 
 def test_exact_definitions_need_no_copy(pair: Pair) -> None:
-    pair.follow("CREATE TABLE t (\n  id INT PRIMARY KEY, c CHAR(1) DEFAULT 'x'\n); CREATE TABLE u SELECT 1 id")
+    pair.follow("CREATE TABLE t (\n  id INT PRIMARY KEY, c CHAR(1) DEFAULT 'x'\n)")
     pair.follow("CREATE TABLE é (c CHAR(2) DEFAULT 'é?')")

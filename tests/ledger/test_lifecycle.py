@@ -18,14 +18,14 @@ from fauna.errors import StartError
 from fauna.ledger import refresh
 from fauna.ledger.ledger import Options
 from fauna.ledger.programs import replace_programs
-from fauna.ledger.source import Source
+from fauna.ledger.source import Listing, Source
 from fauna.ledger.start import open_ledger, promote
 from fauna.ledger.target import Target
 from fauna.link.address import address_of
 from fauna.settings import Settings
 from tests.harness import faunadb
 from tests.harness.server import Server
-from tests.ledger.pair import Pair, ask, contents, followed, position_of, run, uri
+from tests.ledger.pair import Pair, ask, contents, followed, lagging, position_of, purge, reset, run, start_source, uri
 
 TABLE = "CREATE TABLE t (id INT PRIMARY KEY AUTO_INCREMENT, n INT); INSERT INTO t (n) VALUES (0), (0), (0), (0);"
 
@@ -115,7 +115,7 @@ def test_ddl_during_copies(source: Server) -> None:
 def test_xa_across_the_copy_and_restarts(source: Server) -> None:
     run(source, TABLE + "XA START 'early'; DELETE FROM t WHERE id = 1; XA END 'early'; XA PREPARE 'early'")
     with followed(source) as pair:
-        pair.follow("XA COMMIT 'early'", copies=True)
+        pair.follow("XA COMMIT 'early'", may_copy=True)
         pair.follow("XA START 'late'; DELETE FROM t WHERE id = 2; XA END 'late'; XA PREPARE 'late'")
         pair.follow("CREATE TABLE l (n INT); INSERT INTO l VALUES (1)")
         pair.ledger.kill()
@@ -128,7 +128,7 @@ def test_xa_across_the_copy_and_restarts(source: Server) -> None:
 def test_the_source_releases_the_lock_of_a_stalled_ledger(source: Server, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("fauna.ledger.source._KEPT_LOCK_SILENCE_MAX_S", 1)
     with closing(Source(address_of(uri(source), {}))) as stalled:
-        stalled.begin_snapshot(keep_lock=True)
+        stalled.begin_snapshot({("d", "m"): Listing("BASE TABLE", "MyISAM", False)}, [("d", "m")])
         run(source, "SET lock_wait_timeout = 60; CREATE TABLE t (n INT)")
     assert source.query("SHOW TABLES FROM d") == (("t",),)
 
@@ -151,11 +151,9 @@ def test_purged_binlogs(pair: Pair) -> None:
     pair.ledger.stop()
     run(
         source,
-        "UPDATE t SET n = 1 WHERE id = 1; DROP TABLE gone; DROP VIEW old; CREATE VIEW v AS SELECT n FROM t; FLUSH BINARY LOGS",
+        "UPDATE t SET n = 1 WHERE id = 1; DROP TABLE gone; DROP VIEW old; CREATE VIEW v AS SELECT n FROM t",
     )
-    source.query("SET @x = 1 /*M!110400 , GLOBAL slave_connections_needed_for_purge = 0 */")
-    while len(files := source.query("SHOW BINARY LOGS")) > 1:
-        source.query(f"PURGE BINARY LOGS TO '{files[-1][0]}'")
+    purge(source)
     pair.ledger.restart()
     pair.must_be_equal()
     assert pair.ledger.query("SHOW TABLES FROM d") == (("t",), ("v",))
@@ -205,6 +203,80 @@ def test_promotion(source: Server) -> None:
         pair.ledger.stop()
         with faunadb.start(data=pair.ledger.directory) as server:
             run(server, "DELETE FROM t")
+
+
+def test_promotion_finds_rows_that_the_binlog_lacks(source: Server) -> None:
+    run(source, TABLE + "CREATE TABLE m (n INT) ENGINE MyISAM")
+    with followed(source, "--promote") as pair:
+        pair.catch_up()
+        run(source, "SET sql_log_bin = 0; DELETE FROM t WHERE id = 1; INSERT INTO m VALUES (1); SET GLOBAL read_only = ON")
+        try:
+            pair.wait(lambda status: not status)
+        finally:
+            source.query("SET GLOBAL read_only = OFF")
+        assert contents(pair.ledger) == contents(source)
+
+
+def test_the_check_rehearses_the_copy(source: Server, capsys: pytest.CaptureFixture[str]) -> None:
+    run(source, "CREATE TABLE t (d DATE) PARTITION BY RANGE (TO_DAYS(d)) (PARTITION a VALUES LESS THAN (737790))")
+    assert main(["follow", uri(source), "--check"]) == 0
+    run(source, "SET sql_mode = ''; INSERT INTO t VALUES ('2024-05-00')")
+    assert main(["follow", uri(source), "--check"]) == 1
+    assert "none of the table's partitions accepts a row" in capsys.readouterr().err
+
+
+def test_a_hosted_server(source: Server, capsys: pytest.CaptureFixture[str]) -> None:
+    """It refuses the global lock, and logs its housekeeping as statements. After an XA COMMIT, MariaDB needs a lock too."""
+    monitors = "REPLICATION CLIENT" if "mysql" in source.name else "BINLOG MONITOR, SLAVE MONITOR"
+    run(
+        source,
+        f"""{TABLE} CREATE TABLE skipped (n INT); CREATE TABLE m (n INT) ENGINE MyISAM; CREATE USER hosted IDENTIFIED BY 'p';
+        GRANT SELECT, TRIGGER, LOCK TABLES, REPLICATION SLAVE, {monitors} ON *.* TO hosted;
+        CREATE TABLE mysql.rds_heartbeat2 (id INT PRIMARY KEY, value BIGINT);
+        XA START 'a'; DELETE FROM t WHERE id = 4; XA END 'a'; XA PREPARE 'a'; XA COMMIT 'a'""",
+    )
+    hosted = f"mysql://hosted:p@127.0.0.1:{source.port}"
+    try:
+        assert main(["follow", hosted, "--check"]) == 1 and "d.m must be InnoDB" in capsys.readouterr().err
+        run(source, "DROP TABLE m")
+        assert main(["follow", hosted, "--check"]) == 0
+        with faunadb.follow(source, "--ignore", "d.skipped", uri=hosted) as ledger:
+            pair, statements = Pair(source, ledger), "SET binlog_format = STATEMENT;"
+            heartbeat = "INSERT INTO mysql.rds_heartbeat2(id, value) values (1,7) ON DUPLICATE KEY UPDATE value = 7"
+            run(source, f"{statements} {heartbeat}; REPLACE INTO skipped SELECT COUNT(*) FROM t; UPDATE skipped SET n = 1")
+            run(source, "UPDATE t SET n = 1")
+            assert pair.catch_up()["copies"] == "1" and ledger.query("SELECT SUM(n) FROM d.t") == ((3,),)
+            run(source, f"CREATE TRIGGER x AFTER DELETE ON skipped FOR EACH ROW DELETE FROM t; {statements} DELETE FROM skipped")
+            assert "logged DELETE as a statement" in pair.stopped()
+    finally:
+        run(source, "DROP USER hosted; DROP TABLE mysql.rds_heartbeat2")
+
+
+@pytest.mark.parametrize("running_source", ["mariadb"], indirect=True)
+def test_a_binlog_in_innodb_is_not_asked_for_offsets(source: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The server's answer is changed to that of MariaDB 12.3, which lacks BINLOG_GTID_POS with this setting."""
+    pairs, asked = Source.pairs, list[str]()
+
+    def answer(self: Source, sql: str) -> dict[str, str]:
+        asked.append(sql)
+        return {"binlog_storage_engine": "innodb"} if "binlog_storage_engine" in sql else pairs(self, sql)
+
+    monkeypatch.setattr(Source, "pairs", answer)
+    with closing(Source(address_of(uri(source), {}))) as connected:
+        assert connected.begin_snapshot({}) == position_of(source) and "Binlog_snapshot" not in str(asked)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["mysql84", "mysql9"])
+def test_tagged_gtids(name: str) -> None:
+    with start_source(name) as source:
+        reset(source)
+        run(source, TABLE + "SET gtid_next = 'AUTOMATIC:before'; UPDATE t SET n = 1")
+        with followed(source) as pair:
+            pair.follow("SET gtid_next = 'AUTOMATIC:fix';" + "UPDATE t SET n = n + 1;" * 200 + "ALTER TABLE t ADD m INT")
+            with lagging(pair):
+                run(source, "DELETE FROM t WHERE id = 1; SET gtid_next = 'AUTOMATIC:a_1'; UPDATE t SET n = 0")
+            assert pair.status()["copies"] == "0"
 
 
 def test_promotion_without_the_source(pair: Pair, capsys: pytest.CaptureFixture[str]) -> None:

@@ -70,7 +70,7 @@ def test_a_binary_member_that_cannot_be_stored_stops_the_ledger(pair: Pair, colu
     if "mysql" in pair.source.name and column.startswith("SET"):
         pytest.skip("MySQL refuses this definition")
     pair.follow("CREATE TABLE ok (id INT, v SET('é', 'b') CHARSET binary, e ENUM('é', 'b') CHARSET binary)")
-    pair.follow("INSERT INTO ok VALUES (1, 3, 1), (2, 0, NULL); ALTER TABLE ok MODIFY id BIGINT NOT NULL", copies=True)
+    pair.follow("INSERT INTO ok VALUES (1, 3, 1), (2, 0, NULL); ALTER TABLE ok MODIFY id BIGINT NOT NULL", may_copy=True)
     run(pair.source, f"SET sql_log_bin = 0; CREATE TABLE t (v {column} CHARSET binary); INSERT INTO t VALUES (1)")
     run(pair.source, "ALTER TABLE t ADD n INT")
     assert "cannot" in pair.stopped()
@@ -79,7 +79,9 @@ def test_a_binary_member_that_cannot_be_stored_stops_the_ledger(pair: Pair, colu
 def test_definitions(pair: Pair) -> None:
     setting = "SET default_collation_for_utf8mb4 = utf8mb4_general_ci;" if "mysql" in pair.source.name else ""
     pair.follow(setting + "CREATE TABLE t (v TEXT CHARSET utf8mb4); INSERT INTO t VALUES ('a')")
-    pair.follow("SET timestamp = 2100000000; CREATE EVENT e ON SCHEDULE AT NOW() + INTERVAL 1 DAY DO DELETE FROM t", copies=True)
+    pair.follow(
+        "SET timestamp = 2100000000; CREATE EVENT e ON SCHEDULE AT NOW() + INTERVAL 1 DAY DO DELETE FROM t", may_copy=True
+    )
     sql = "SELECT execute_at FROM information_schema.events"
     assert pair.ledger.query(sql) == pair.source.query(sql)
 
@@ -88,7 +90,7 @@ def test_an_insert_can_redefine_a_sequence(pair: Pair) -> None:
     if "mysql" in pair.source.name:
         pytest.skip("MySQL has no sequences")
     pair.follow("CREATE SEQUENCE s NOCACHE; DO NEXTVAL(s)")
-    pair.follow("INSERT INTO s VALUES (40, 1, 1000, 1, 2, 0, 0, 0)", copies=True)
+    pair.follow("INSERT INTO s VALUES (40, 1, 1000, 1, 2, 0, 0, 0)", may_copy=True)
     sql = "SELECT next_not_cached_value, maximum_value, increment FROM d.s"
     assert pair.ledger.query(sql) == pair.source.query(sql)
 
@@ -102,7 +104,7 @@ def test_a_copied_routine_keeps_its_database_collation(source: Server) -> None:
 
 def test_a_copy_raises_the_counter(pair: Pair) -> None:
     pair.follow(TABLE)
-    pair.follow("BEGIN; INSERT INTO t VALUES (50, 1); ROLLBACK; ALTER TABLE t ADD d DATETIME DEFAULT NOW()", copies=True)
+    pair.follow("BEGIN; INSERT INTO t VALUES (50, 1); ROLLBACK; ALTER TABLE t ADD d DATETIME DEFAULT NOW()", may_copy=True)
     assert "AUTO_INCREMENT=51" in pair.ledger.query("SHOW CREATE TABLE d.t")[0][1]
 
 

@@ -42,7 +42,7 @@ DIFFERING = {
 def test_values_are_corrected_and_history_stays(pair: Pair, name: str) -> None:
     columns, ddl, expression, expected = DIFFERING[name]
     pair.follow(f"CREATE TABLE t (id INT PRIMARY KEY, x INT{columns}); {ROWS}")
-    pair.follow(ddl, copies=True)
+    pair.follow(ddl, may_copy=True)
     assert rows(pair, f"SELECT {expression} FROM t") == ((expected,),)
     assert rows(pair, "SELECT x FROM t FOR SYSTEM_TIME ALL WHERE id = 2") == ((2,),)
     pair.follow("UPDATE t SET x = 5")
@@ -54,25 +54,28 @@ def test_values_are_corrected_and_history_stays(pair: Pair, name: str) -> None:
 @pytest.mark.parametrize("kind", ["DOUBLE", "FLOAT"])
 def test_a_copy_on_the_source_rounds_values_that_an_earlier_alter_has_kept(pair: Pair, kind: str, ddl: str) -> None:
     pair.follow(f"CREATE TABLE t (id INT PRIMARY KEY, x INT, d {kind}); {ROWS}; UPDATE t SET d = 1.2345")
-    pair.follow(f"ALTER TABLE t MODIFY d {kind}(8, 2)", copies=True)
-    pair.follow(ddl, copies=True)
+    pair.follow(f"ALTER TABLE t MODIFY d {kind}(8, 2)", may_copy=True)
+    pair.follow(ddl, may_copy=True)
     assert rows(pair, "SELECT ROUND(d * 10000) FROM t") == ((12300,),)
     pair.follow("INSERT INTO t VALUES (3, 3, -999999.99), (4, 4, 0.07), (5, 5, NULL); ALTER TABLE t ADD y INT")
 
 
-def test_ordinary_migrations_need_no_comparison(pair: Pair) -> None:
+def test_ordinary_migrations_leave_no_gap(pair: Pair) -> None:
     pair.follow(f"CREATE TABLE t (id INT PRIMARY KEY, x INT, d DATE, e ENUM('a', 'b') DEFAULT 'b'); {ROWS}")
+    ((before,),) = rows(pair, "SELECT NOW(6)")
     pair.follow(
         """SET sql_mode = 'TRADITIONAL'; ALTER TABLE t ADD a INT NOT NULL DEFAULT -1, ADD b BOOL DEFAULT '0', ADD c DATETIME;
         ALTER TABLE t ADD f DECIMAL(4, 2) DEFAULT 1.5, ADD g VARCHAR(9) DEFAULT 'new', ADD h CHAR(2) NOT NULL, ADD j JSON;
-        ALTER TABLE t MODIFY x BIGINT, MODIFY e ENUM('a', 'b', 'c'); CREATE INDEX i ON t (x); OPTIMIZE TABLE t"""
+        ALTER TABLE t ADD CHECK (x > 0); ALTER TABLE t ADD UNIQUE (x)"""
     )
+    pair.follow("ALTER TABLE t MODIFY x BIGINT, MODIFY e ENUM('a', 'b', 'c'); CREATE INDEX i ON t (x); OPTIMIZE TABLE t")
+    assert set(rows(pair, f"SELECT id FROM t FOR SYSTEM_TIME BETWEEN '{before}' AND NOW(6)")) == {(1,)}
     assert rows(pair, "SELECT CONCAT_WS('|', a, b, c, e, f, g, h) FROM t") == (("-1|0|b|1.50|new|",),)
 
 
 def test_a_comparison_of_equal_rows_adds_no_versions(pair: Pair) -> None:
     pair.follow(f"CREATE TABLE t (id INT PRIMARY KEY, x INT, d DATE DEFAULT '2020-01-01', f FLOAT DEFAULT 0.1); {ROWS}")
-    pair.follow(LENIENT + "OPTIMIZE TABLE t", copies=True)
+    pair.follow(LENIENT + "OPTIMIZE TABLE t", may_copy=True)
     assert rows(pair, "SELECT id, x FROM t FOR SYSTEM_TIME ALL ORDER BY id") == ((1, 1), (2, 2))
 
 
@@ -83,7 +86,7 @@ def test_a_comparison_of_equal_rows_adds_no_versions(pair: Pair) -> None:
 )  # fmt: skip
 def test_a_respelled_expression_keeps_history(pair: Pair, more: str) -> None:
     pair.follow(f"CREATE TABLE t (id INT PRIMARY KEY, x INT, a DATE, b DATE{more}); {ROWS}")
-    pair.follow(LENIENT + "OPTIMIZE TABLE t", copies=True)
+    pair.follow(LENIENT + "OPTIMIZE TABLE t", may_copy=True)
     assert rows(pair, "SELECT x FROM t FOR SYSTEM_TIME ALL WHERE id = 2") == ((2,),)
 
 
@@ -106,7 +109,7 @@ def test_values_are_corrected_under_writes(pair: Pair) -> None:
                 ask(connection, "UPDATE t SET x = x + 1 WHERE id = 3")
 
     writer = threading.Thread(target=write)
-    with pair.following(copies=True):
+    with pair.following(may_copy=True):
         writer.start()
         try:
             run(pair.source, "UPDATE t SET d = '2020-00-01' WHERE id = 1;" + LENIENT + "ALTER TABLE t MODIFY x BIGINT")

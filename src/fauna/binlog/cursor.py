@@ -44,6 +44,12 @@ class Cursor:
         """Read an unsigned little-endian integer."""
         return int.from_bytes(self.take(size), "little")
 
+    def varint(self) -> int:
+        """Read an integer of MySQL's serialization library. The low 1 bits of its first byte count the further bytes."""
+        first = self.data[self.at]
+        size = (~first & first + 1).bit_length()
+        return self.number(size) >> min(size, 8)
+
     def packed(self) -> int:
         """Read a length-encoded integer."""
         first = self.take(1)[0]

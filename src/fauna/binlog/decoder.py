@@ -18,9 +18,9 @@ from fauna.binlog.table_map import TableMap, read_table_map
 from fauna.bounded_cache import BoundedCache
 
 HEADER: Final = struct.Struct("<IBII4xH")  # time, type, server id, size, flags
-_THREAD_SPECIFIC: Final = 4
+_THREAD_SPECIFIC, _IGNORABLE = 4, 0x80
 _QUERY, _ROTATE, _FORMAT, _XID, _TABLE_MAP, _MYSQL_GTID, _XA_PREPARE, _PAYLOAD = 2, 4, 15, 16, 19, 33, 38, 40
-_ANNOTATION, _MARIADB_GTID, _COMPRESSED_QUERY = 160, 162, 165
+_TAGGED_GTID, _ANNOTATION, _MARIADB_GTID, _COMPRESSED_QUERY = 42, 160, 162, 165
 _HEARTBEATS: Final = (27, 41)
 _OPERATIONS: Final[tuple[Operation, ...]] = ("INSERT", "UPDATE", "DELETE")
 # The operation, whether the header has a part of variable size, and whether the images are compressed.
@@ -39,10 +39,11 @@ _REFUSED: Final = {
     26: "the server logged an incident: its binlog lacks some changes",
     34: "a transaction has no GTID; set gtid_mode = ON",
     39: "a JSON value was logged in part; set binlog_row_value_options = ''",
-    42: "a transaction has a tagged GTID, which is not supported",
 }
 _STANDALONE, _PREPARED_XA = 1, 64
-_END_OF_STATEMENT, _NO_FOREIGN_KEY_CHECKS, _CASCADES_LOGGED = 1, 2, 16
+_END_OF_STATEMENT, _NO_FOREIGN_KEY_CHECKS, _NO_UNIQUE_CHECKS, _CASCADES_LOGGED = 1, 2, 4, 16
+_COMMIT_TIME: Final = slice(42, 49)  # of a MySQL GTID event; its highest bit is a flag
+_UUID_FIELD, _NUMBER_FIELD, _TAG_FIELD, _COMMIT_TIME_FIELD = 1, 2, 3, 6
 _MAPS_MAX: Final = 256
 _COMPRESSION_FIELD, _ZSTD = 2, b"\0"
 
@@ -100,7 +101,10 @@ class Decoder:
             return Begin(Gtid(str(domain), number, server_id), time_s, bool(flags & _STANDALONE), bool(flags & _PREPARED_XA))
         if code == _MYSQL_GTID:
             origin, number = struct.unpack_from("<x16sQ", body)
-            return Begin(Gtid(str(UUID(bytes=origin)), number), time_s, standalone=True)
+            commit_us = int.from_bytes(body[_COMMIT_TIME], "little") & (1 << 55) - 1
+            return Begin(Gtid(str(UUID(bytes=origin)), number), time_s, standalone=True, commit_us=commit_us)
+        if code == _TAGGED_GTID:
+            return _tagged_begin(Cursor(body), time_s)
         if code in (_QUERY, _COMPRESSED_QUERY):
             query = read_query(body, self._is_mariadb)
             query.is_session_specific = bool(header_flags & _THREAD_SPECIFIC)
@@ -111,7 +115,7 @@ class Decoder:
             return Prepare(one_phase=bool(body[0]))
         if code == _ANNOTATION and self._annotated:
             return Annotation(body)
-        if code in _WITHOUT_DATA:
+        if code in _WITHOUT_DATA or header_flags & _IGNORABLE and code not in _REFUSED:
             return None
         raise BinlogError(_REFUSED.get(code, f"the binlog event type {code} is not supported"))
 
@@ -133,7 +137,8 @@ class Decoder:
             return None  # only marks the end of a statement
         images = inflate(cursor.rest()) if is_compressed else cursor.rest()
         cascades = not flags & (_NO_FOREIGN_KEY_CHECKS | (0 if self._is_mariadb else _CASCADES_LOGGED))
-        return Rows(table, operation, images, cascades, present)
+        checks = not flags & _NO_FOREIGN_KEY_CHECKS, not flags & _NO_UNIQUE_CHECKS
+        return Rows(table, operation, images, cascades, present, *checks)
 
     def _decompress(self, cursor: Cursor) -> Iterator[Event]:
         """Yield the events of one of MySQL's compressed transactions, which have no checksums of their own."""
@@ -148,6 +153,23 @@ class Decoder:
                     raise ValueError("the size of a compressed event is wrong")
                 if (event := self._event(time_s, code, server_id, flags, body)) is not None:
                     yield event
+
+
+def _tagged_begin(cursor: Cursor, time_s: int) -> Begin:
+    """Read a tagged GTID event: a version, a size, the last required field, and then each field after its number."""
+    for _ in range(3):
+        cursor.varint()
+    origin, numbers = "", dict[int, int]()
+    while _COMMIT_TIME_FIELD not in numbers:
+        field = cursor.varint()
+        if field == _UUID_FIELD:
+            origin = str(UUID(bytes=bytes([cursor.varint() for _ in range(16)])))
+        elif field == _TAG_FIELD:
+            origin = f"{origin}:{cursor.take(cursor.varint()).decode()}".removesuffix(":")
+        else:
+            numbers[field] = cursor.varint()
+    number = numbers.get(_NUMBER_FIELD, 0) >> 1  # the lowest bit is its sign
+    return Begin(Gtid(origin, number), time_s, standalone=True, commit_us=numbers[_COMMIT_TIME_FIELD])
 
 
 class BoundaryDecoder(Decoder):

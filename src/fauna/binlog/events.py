@@ -16,6 +16,8 @@ Operation = Literal["INSERT", "UPDATE", "DELETE"]
 class Begin:
     """The start of an event group.
 
+    time_s      the start of the statement that committed it
+    commit_us   the time of its commit, which only MySQL logs
     standalone  the group is one statement without a commit event, unless that statement is BEGIN or XA START
     is_xa       the group ends with `Prepare`
     """
@@ -24,6 +26,7 @@ class Begin:
     time_s: int
     standalone: bool
     is_xa: bool = False
+    commit_us: int = 0
 
 
 @dataclass(slots=True)
@@ -39,6 +42,8 @@ class Rows:
     images: bytes
     cascades: bool
     present: tuple[int, ...]
+    foreign_key_checks: bool = True
+    unique_checks: bool = True
 
 
 @dataclass(slots=True)

@@ -11,12 +11,13 @@ from typing import Final, NamedTuple
 from fauna.binlog.cursor import BinlogError
 
 _MARIADB: Final = re.compile(r"(\d+)-(\d+)-(\d+)")
-_MYSQL: Final = re.compile(r"([0-9a-f-]{36})((?::\d+(?:-\d+)?)+)")
+_MYSQL: Final = re.compile(r"[0-9a-f-]{36}(?:(?::[a-z_]\w{0,31})?(?::\d+(?:-\d+)?))+")
+_TAGGED_SET: Final = 1 << 56 | 1  # the format's number surrounds the count of origins
 Ranges = tuple[tuple[int, int], ...]
 
 
 class Gtid(NamedTuple):
-    """A GTID. `origin` is MariaDB's replication domain or MySQL's server UUID; `server_id` is None for MySQL."""
+    """A GTID. `origin` is MariaDB's replication domain or MySQL's `UUID` or `UUID:tag`; `server_id` is None for MySQL."""
 
     origin: str
     number: int
@@ -45,11 +46,17 @@ class Position:
         for part in text.replace(",", " ").split():
             if found := _MARIADB.fullmatch(part):
                 ranges[found[1]], server_ids[found[1]] = ((1, int(found[3])),), int(found[2])
-            elif found := _MYSQL.fullmatch(part):
-                bounds = [each.split("-") for each in found[2][1:].split(":")]
-                ranges[found[1]] = tuple([(int(each[0]), int(each[-1])) for each in bounds])
+            elif _MYSQL.fullmatch(part):
+                uuid, *items = part.split(":")
+                origin = uuid
+                for item in items:
+                    if item[0].isdigit():
+                        bounds = item.split("-")
+                        ranges[origin] = (*ranges.get(origin, ()), (int(bounds[0]), int(bounds[-1])))
+                    else:
+                        origin = f"{uuid}:{item}"
             else:
-                raise BinlogError(f"the GTID position '{part}' is invalid or has tags, which are not supported")
+                raise BinlogError(f"the GTID position '{part}' is invalid")
         return cls(ranges, server_ids)
 
     def __str__(self) -> str:
@@ -99,8 +106,11 @@ class Position:
 
     def encoded(self) -> bytes:
         """Return a MySQL position as COM_BINLOG_DUMP_GTID takes it."""
-        parts = [struct.pack("<Q", len(self.ranges))]
-        for origin, ranges in self.ranges.items():
-            parts += [bytes.fromhex(origin.replace("-", "")), struct.pack("<Q", len(ranges))]
+        has_tags = any(":" in origin for origin in self.ranges)  # servers before 8.3 do not know the format with tags
+        parts = [struct.pack("<Q", _TAGGED_SET | len(self.ranges) << 8 if has_tags else len(self.ranges))]
+        for origin, ranges in sorted(self.ranges.items()):
+            uuid, _, tag = origin.partition(":")
+            parts += [bytes.fromhex(uuid.replace("-", "")), (bytes([len(tag) << 1]) + tag.encode()) * has_tags]
+            parts.append(struct.pack("<Q", len(ranges)))
             parts += [struct.pack("<QQ", low, high + 1) for low, high in ranges]
         return b"".join(parts)

@@ -16,12 +16,11 @@ _MODES: Final = """
     PAD_CHAR_TO_FULL_LENGTH
 """.split()
 _MARIADB_MODES: Final = [*_MODES, "EMPTY_STRING_IS_NULL", "SIMULTANEOUS_ASSIGNMENT", "TIME_ROUND_FRACTIONAL"]
-_FLAGS, _SQL_MODE, _COLLATIONS, _TIME_ZONE, _CATALOG, _INVOKER, _DATABASES = 0, 1, 4, 5, 6, 11, 12
-_EXPLICIT_DEFAULTS, _UTF8MB4_COLLATION, _DEFAULT_COLLATIONS = 16, 18, 131
+_SQL_MODE, _COLLATIONS, _TIME_ZONE, _CATALOG, _INVOKER, _DATABASES = 1, 4, 5, 6, 11, 12
+_DEFAULT_COLLATIONS: Final = 131
 _GTID_FLAGS: Final = 130
 _START_ALTER, _COMMIT_ALTER, _ROLLBACK_ALTER = 2, 4, 8
-_SKIPPED_BYTES: Final = {3: 4, 7: 2, 8: 2, 9: 8, 10: 4, 13: 3, 17: 8, 19: 1, 20: 1, 128: 3, 129: 8}
-_EXPLICIT_DEFAULTS_FLAG: Final = 1 << 24
+_SKIPPED_BYTES: Final = {0: 4, 3: 4, 7: 2, 8: 2, 9: 8, 10: 4, 13: 3, 16: 1, 17: 8, 18: 2, 19: 1, 20: 1, 128: 3, 129: 8}
 _TIME_TRUNCATE_FRACTIONAL: Final = 1 << 32  # without this mode, MySQL rounds
 _TOO_MANY_DATABASES: Final = 254
 
@@ -34,7 +33,7 @@ class Query:
     is_repeatable      False if it failed on the server or has an unknown setting
     has_effect         False for the start and the rollback of a two-phase ALTER, whose commit repeats the statement
     collation_ids      those of the client, the connection and the server
-    explicit_defaults  explicit_defaults_for_timestamp
+    duration_s         how long it ran
     """
 
     database: str
@@ -43,20 +42,18 @@ class Query:
     sql_mode: str = ""
     collation_ids: tuple[int, int, int] = (45, 45, 45)
     time_zone: str = "+00:00"
-    explicit_defaults: bool = True
-    utf8mb4_collation_id: int = 0  # MySQL's default_collation_for_utf8mb4
-    # MariaDB's character_set_collations, if the statement has used it: each set's built-in default, and its replacement
-    default_collation_ids: dict[int, int] | None = None
+    duration_s: int = 0
     is_session_specific: bool = False  # it may have used a temporary table
     has_effect: bool = True
     is_mariadb: bool = True
 
 
 def read_query(body: bytes, is_mariadb: bool) -> Query:
-    cursor = Cursor(body, 8)
-    database_bytes, errno = cursor.number(1), cursor.number(2)
+    cursor = Cursor(body, 4)
+    duration_s, database_bytes, errno = cursor.number(4), cursor.number(1), cursor.number(2)
     settings = Cursor(cursor.take(cursor.number(2)))
     query = Query(cursor.take(database_bytes + 1)[:-1].decode(), cursor.rest(), not errno, is_mariadb=is_mariadb)
+    query.duration_s = duration_s
     while settings.has_more and query.text != b"BEGIN":
         _read_setting(settings, query, is_mariadb)
     return query
@@ -66,16 +63,10 @@ def _read_setting(cursor: Cursor, query: Query, is_mariadb: bool) -> None:
     code = cursor.number(1)
     if code in _SKIPPED_BYTES:
         cursor.take(_SKIPPED_BYTES[code])
-    elif code == _FLAGS:
-        query.explicit_defaults = bool(cursor.number(4) & _EXPLICIT_DEFAULTS_FLAG) or not is_mariadb
-    elif code == _EXPLICIT_DEFAULTS:
-        query.explicit_defaults = bool(cursor.number(1))
     elif code == _SQL_MODE:
         bits = cursor.number(8)
         modes = [name for bit, name in enumerate(_MARIADB_MODES if is_mariadb else _MODES) if bits >> bit & 1]
         query.sql_mode = ",".join(modes if is_mariadb or bits & _TIME_TRUNCATE_FRACTIONAL else [*modes, "TIME_ROUND_FRACTIONAL"])
-    elif code == _UTF8MB4_COLLATION:
-        query.utf8mb4_collation_id = cursor.number(2)
     elif code == _COLLATIONS:
         query.collation_ids = cursor.number(2), cursor.number(2), cursor.number(2)
     elif code == _TIME_ZONE:
@@ -88,7 +79,7 @@ def _read_setting(cursor: Cursor, query: Query, is_mariadb: bool) -> None:
         for _ in range(0 if count == _TOO_MANY_DATABASES else count):
             cursor.at = cursor.data.index(0, cursor.at) + 1
     elif code == _DEFAULT_COLLATIONS:
-        query.default_collation_ids = {cursor.number(2): cursor.number(2) for _ in range(cursor.number(1))}
+        cursor.take(4 * cursor.number(1))
     elif code == _GTID_FLAGS and is_mariadb:
         flags = cursor.number(1)
         query.has_effect = not flags & (_START_ALTER | _ROLLBACK_ALTER)

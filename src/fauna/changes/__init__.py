@@ -1,6 +1,6 @@
 """Change streams: the committed row changes, in commit order.
 
-This package merges the shards' chains into one continuous sequence of events in Debezium's envelope, from any position. `CALL
+This package merges the shards' chains into one continuous sequence of JSON events, from any position. `CALL
 fauna.changes`, `faunadb changes`, `db.changes` and HTTPS all read from it. It stores nothing: the chain is the log, and each
 consumer keeps its own position.
 
@@ -8,9 +8,11 @@ consumer keeps its own position.
     transaction_events.py  the events of one transaction, from its blocks
     netting.py             combines the removal and insertion of the same primary key
     added_columns.py       the row events of ADD COLUMN and DROP COLUMN
+    ledger_gaps.py         the periods in which a ledger does not know a table's rows
     copied_in_moves.py     the rows that entered a cluster's history during a step of resharding
     table_definitions.py   the tables that exist at a block, and the stored order of their columns
     event.py               an event as JSON; json_values.py: stored values as JSON; position.py: stream positions
+    debezium.py            the values of Debezium's format
     chain_rows.py          the chains as the tables fauna.blocks, fauna.changes and fauna.transactions
     commits.py             summaries of the latest commits; statement_kinds.py: the kinds of statement in one
     row_history.py         the versions of one row

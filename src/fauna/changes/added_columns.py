@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fauna.catalog.sqlite.dropped_columns import DROP_MARKER
+from fauna.catalog.sqlite.row_versions import Layout
 from fauna.chain.encoding import (
     DELETE,
     RESET,
@@ -24,6 +25,7 @@ from fauna.chain.encoding import (
     text,
 )
 from fauna.shard.row_versions import Past
+from fauna.sqltypes import Row
 
 _ADDS: Final = re.compile(r"\s*ALTER TABLE \"?(\w+)\"? ADD COLUMN ", re.ASCII)
 _ROW_ID: Final = "_rowid"
@@ -46,9 +48,14 @@ def with_rows(past: Past, time_us: int, changes: Iterable[bytes]) -> Iterator[by
     if added:
         past.know(time_us)
     for table in added:
-        yield encode_reset(table)
-        name = text(table)
-        for layout, row in past.versions.begun(table, time_us):
-            key = row[layout.columns.index(_ROW_ID)] if _ROW_ID in layout.columns else 0
-            assert isinstance(key, int)
-            yield encode_change(REWRITE, name, key, b"", encode_row(row))
+        yield from as_rewritten(table, past.versions.begun(table, time_us))
+
+
+def as_rewritten(table: str, rows: Iterable[tuple[Layout, Row]]) -> Iterator[bytes]:
+    """Yield the changes that would empty a table and write these rows."""
+    yield encode_reset(table)
+    name = text(table)
+    for layout, row in rows:
+        key = row[layout.columns.index(_ROW_ID)] if _ROW_ID in layout.columns else 0
+        assert isinstance(key, int)
+        yield encode_change(REWRITE, name, key, b"", encode_row(row))

@@ -1,4 +1,4 @@
-"""Change events as JSON, in Debezium's envelope.
+"""Change events as JSON. Both formats have the fields of Debezium's envelope.
 
 https://debezium.io/documentation/reference/stable/connectors/mysql.html#mysql-events
 """

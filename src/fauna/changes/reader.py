@@ -18,18 +18,19 @@ from typing import TYPE_CHECKING, Final, Protocol
 from weakref import WeakSet
 
 from fauna.bounded_cache import BoundedCache
-from fauna.catalog.placement import SINGLE_SHARD
+from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.table_arguments import name_parts
-from fauna.chain.encoding import RESHARDING, Header, Malformed, decode_header
+from fauna.chain.encoding import RESHARDING, Header, Malformed, decode_header, encode_row
 from fauna.changes import table_definitions, transaction_events
 from fauna.changes.added_columns import with_rows
 from fauna.changes.copied_in_moves import net_events
-from fauna.changes.event import ChangeEvent
+from fauna.changes.event import DELETE, ChangeEvent
+from fauna.changes.ledger_gaps import LOST, LedgerGaps, with_tables
 from fauna.changes.position import BlockName, Position
 from fauna.changes.recopied_rows import without_recopied
 from fauna.changes.table_definitions import StoredColumns, TableDefinitions
-from fauna.changes.transaction_events import GONE, Part, PendingEvent, TransactionEvents
+from fauna.changes.transaction_events import GONE, Part, PendingEvent, RowShape, TransactionEvents
 from fauna.clock import HybridClock, shown
 from fauna.errors import error
 from fauna.sql import fauna_schema
@@ -91,7 +92,7 @@ class ChangeSource:
         self.name = name
         self.columns = columns
         self.growth = growth
-        self._catalog = catalog
+        self.catalog = catalog
         self.readers: WeakSet[ChangeReader] = WeakSet()
         self.forget()
 
@@ -100,8 +101,9 @@ class ChangeSource:
         self._known: BoundedCache[tuple[int, ...], TableDefinitions] = BoundedCache(_DEFINITIONS_MAX)
 
     def open(
-        self, position: str | None = None, tables: Sequence[str] = (), *, whole: bool = True, visible: EventFilter = _all
-    ) -> ChangeReader:
+        self, position: str | None = None, tables: Sequence[str] = (), *, whole: bool = True, visible: EventFilter = _all,
+        as_debezium: bool = False,
+    ) -> ChangeReader:  # fmt: skip
         """Open a reader of the events after `position` (default: now) for `tables` ('database.table'; default: all).
 
         `position` may also be a block (shard:height, inclusive), a time, 'start' or 'now'. Raise error 1236 if it is none of
@@ -113,7 +115,7 @@ class ChangeSource:
         `visible` filters what the reader may see of an event.
         """
         with _translate_errors():
-            return ChangeReader(self, position, tables, whole=whole, visible=visible)
+            return ChangeReader(self, position, tables, whole=whole, visible=visible, as_debezium=as_debezium)
 
     def definitions(self, chains: Sequence[Blocks], heights: Sequence[int]) -> TableDefinitions:
         """Return the table definitions as of the given height on each shard."""
@@ -126,7 +128,7 @@ class ChangeSource:
 
     def has_table(self, schema: str, name: str) -> bool:
         """Return whether a table of that name exists now; raise error 1235 if its changes are not in the chain."""
-        table = self._catalog().relation(schema, name)
+        table = self.catalog().relation(schema, name)
         if isinstance(table, Table):
             self.past.must_have_history(table.id)
         return isinstance(table, Table)
@@ -187,11 +189,19 @@ class ChangeReader:
     """A forward cursor in the change stream, for one thread at a time."""
 
     def __init__(
-        self, source: ChangeSource, begin: str | None, tables: Sequence[str], *, whole: bool = True, visible: EventFilter = _all
+        self,
+        source: ChangeSource,
+        begin: str | None,
+        tables: Sequence[str],
+        *,
+        whole: bool,
+        visible: EventFilter,
+        as_debezium: bool,
     ) -> None:
         from fauna.changes import position as position_of
 
         self._source = source
+        self.as_debezium = as_debezium
         self.requested = begin or position_of.NOW  # the position that errors quote
         self.until_us: int | None = None  # later transactions are not read
         self._chains: list[_Chain] = []
@@ -202,6 +212,9 @@ class ChangeReader:
         self._has_more = True
         self._must_ask = False  # the shards, whose last known times may be old
         self._visible = visible
+        self._gaps = LedgerGaps(source.past)
+        self._waits_at_gap = False
+        self._lost = 0  # the number of LOST events in the latest transaction
         try:
             self._open_chains()
             self._settle()
@@ -211,7 +224,8 @@ class ChangeReader:
             self._must_be_complete()
             source.readers.add(self)
             for chain in self._chains:
-                chain.place(wanted.time_us)
+                # A ledger that has restarted may date a commit before a position that it had reported as passed.
+                chain.place(wanted.previous_us + 1 if wanted.previous_us and source.past.gaps.are_of_ledger else wanted.time_us)
             self._check_known(wanted, begin or "")
             self._pending_us = max([chain.time_of(chain.height) for chain in self._chains])
             self._definitions = self._definitions_now()
@@ -295,6 +309,8 @@ class ChangeReader:
         self._has_more = True
         while len(events) < limit and looked_at < _SCANNED_MAX and blocks < _BLOCKS_MAX and size < _BYTES_MAX:
             if self._pending_events is None:
+                if events and self._gaps.ending_at(self._earliest() or 0):
+                    break  # an error must not discard these events
                 if not self._next_transaction():
                     self._has_more = False
                     break
@@ -311,6 +327,11 @@ class ChangeReader:
             self._at = Position(self._pending_us, pending.number)
             if not self._is_wanted(pending):
                 continue
+            if pending.op == LOST:
+                self._refuse_lost(pending)
+                continue
+            if not pending.ddl and self._gaps.hides(pending.table, self._pending_us):
+                continue
             if pending.op == GONE:
                 if self._whole:
                     removed = f"retention has removed changes of {pending.table.schema}.{pending.table.name} after this position"
@@ -324,11 +345,31 @@ class ChangeReader:
                 if (table.schema, table.name) in self._tables:
                     self._source.has_table(table.schema, table.name)  # raises error 1235 unless it has history again
             seen = self._visible(pending)
-            text = seen.json(self._source.name, str(self._at)) if seen is not None else None
+            text = seen.json(self._source.name, str(self._at), as_debezium=self.as_debezium) if seen is not None else None
             if text is not None:
                 events.append(ChangeEvent(str(self._at), text))
                 size += len(text)
         return events
+
+    def _refuse_lost(self, pending: PendingEvent) -> None:
+        if (self._whole or self.as_debezium) and self._visible(pending) is not None:
+            table, gap = pending.table, self._gaps.ending_at(self._pending_us)[pending.table.id]
+            raise error(
+                "WRONG_POSITION",
+                self.requested,
+                f"the history of {table.schema}.{table.name} has a gap {gap}; to get all rows of the tables with this gap "
+                f"again, empty your copies of them and use the position {Position(self._pending_us, self._lost)}",
+            )
+
+    def _must_wait_at(self, time_us: int) -> bool:
+        """Tell whether a selected table is in a ledger's open gap at this time."""
+        if self._gaps.version != self._source.past.gaps.version:
+            self._gaps = LedgerGaps(self._source.past)
+        table_ids = self._gaps.open_at(time_us)
+        if not table_ids or not self._tables:
+            return bool(table_ids)
+        tables = [*self._definitions.entries.values(), *self._source.catalog().tables()]
+        return any(each.id in table_ids and (each.schema, each.name) in self._tables for each in tables)
 
     def _is_wanted(self, pending: PendingEvent) -> bool:
         """Return whether the event's table is selected. The audit trail is included only if it is named."""
@@ -349,6 +390,10 @@ class ChangeReader:
             self._settle()
             earliest = self._earliest()
         if earliest is not None and self.until_us is not None and earliest > self.until_us:
+            return False
+        self._waits_at_gap = earliest is not None and self._must_wait_at(earliest)
+        if self._waits_at_gap:
+            self._settle()
             return False
         if earliest is None:
             self._at = max(self._at, Position(self._settled_us + 1))
@@ -373,8 +418,33 @@ class ChangeReader:
         self._definitions = after
         self._pending_us = earliest
         copied = net_events([chain.blocks for chain in self._chains], step, after, parts[0].header) if step is not None else ()
-        self._pending_events = TransactionEvents(parts, before, after, resets).in_order(self._source.has_one_clock, copied)
+        lost = list[PendingEvent]()
+        if ended := self._gaps.ending_at(earliest):  # a ledger has one shard
+            (part,), names = parts, [name for name, table in after.tables.items() if table.id in ended]
+            parts = [Part(part.header, partial(with_tables, self._chains[0].shard.past, earliest, names, part.changes))]
+            resets |= frozenset(names)
+            lost = [PendingEvent(LOST, table, part.header) for table in self._gaps.lost(earliest, before)]
+        deletions = partial(self._deletions, parts) if self.as_debezium else None
+        self._lost, transaction = len(lost), TransactionEvents(parts, before, after, resets, deletions)
+        self._pending_events = transaction.in_order(self._source.has_one_clock, copied, lost)
         return True
+
+    def _deletions(self, parts: Sequence[Part], table: Table) -> Iterator[PendingEvent]:
+        """Yield a deletion for each row that a transaction's DDL found in a table."""
+        past, first = self._source.past, parts[0].header
+        time_us = past.time_before(table.id, first.time_us)
+        if self._gaps.hides(table, time_us):
+            return
+        if time_us < past.kept_from(table.id):
+            yield PendingEvent(GONE, table, first)
+        for chain in self._chains[:1] if placement_of(table).kind == "BROADCAST" else self._chains:
+            chain.shard.past.know(first.time_us)
+            header = next((part.header for part in parts if part.header.shard == chain.number), first)
+            shapes: dict[tuple[str, ...], RowShape] = {}
+            for layout, row in chain.shard.past.versions.current_at(table.physical, time_us):
+                shape = shapes.get(layout.columns) or shapes.setdefault(layout.columns, RowShape(table, layout.columns))
+                before = encode_row(row)
+                yield PendingEvent(DELETE, table, header, shape=shape, row_id=shape.row_id(before), before=before)
 
     def _step_ending_at(self, time_us: int) -> ReshardingStep | None:
         """Return the step of resharding that ends with the next transaction. On each shard it ends with a new slot map."""
@@ -393,6 +463,8 @@ class ChangeReader:
         return min(times, default=None)
 
     def _has_new_commits(self) -> bool:
+        if self._waits_at_gap and self._gaps.version != self._source.past.gaps.version:
+            return True
         if self.until_us is not None and self._settled_us >= self.until_us:
             return False
         return self._must_ask or any(shard.time_us > self._settled_us for shard in self._source.shards())

@@ -2,10 +2,13 @@
 
 They are numbered from 1, in this order:
 
+    0  on a ledger, op lost: see `ledger_gaps`
     1  op ddl: all its changes to definitions, in one event
     2  op t: tables emptied by TRUNCATE, or by an ALTER that rewrites their rows (which follow with op r)
     3  the rows of each shard's block
     4  rows that were removed in one place and inserted in another, combined by primary key
+
+Debezium's format has no events of the first kind, and a deletion for each row in place of the second.
 
 The same blocks always give the same events, so a stream can resume at an event's number.
 """
@@ -34,6 +37,7 @@ from fauna.chain.encoding import (
     decode_row,
     encode_row,
 )
+from fauna.changes import debezium
 from fauna.changes import event as events
 from fauna.changes.event import TableChange, Values
 from fauna.changes.json_values import Convert, to_json
@@ -82,7 +86,7 @@ class PendingEvent:
     before: bytes = b""
     after: bytes = b""
 
-    def json(self, database: str, position: str) -> str | None:
+    def json(self, database: str, position: str, *, as_debezium: bool = False) -> str | None:
         """Return the event as JSON, or None if the visible row is unchanged."""
         if self.ddl:
             origin = events.Origin(database, position, self.header, self.transaction, self.number, of_table=1)
@@ -94,6 +98,8 @@ class PendingEvent:
             after = shape.values(self.after) if self.after else None
             if self.op == events.UPDATE and before == after and not shape.has_new_hash(self.before, self.after):
                 return None
+            if as_debezium:
+                before, after = debezium.encoded(self.table, before), debezium.encoded(self.table, after)
             key = shape.key(after if after is not None else before, self.row_id)
         origin = events.Origin(database, position, self.header, self.transaction, self.number, self.of_table)
         return events.envelope(origin, self.op, self.table, key, before, after)
@@ -104,9 +110,14 @@ class TransactionEvents:
 
     before, after  the definitions before and after it
     resets         the tables that its blocks reset on the first shard
+    deletions      for Debezium's format, yields a deletion for each row that a table had before the transaction
     """
 
-    def __init__(self, parts: Sequence[Part], before: TableDefinitions, after: TableDefinitions, resets: frozenset[str]) -> None:
+    def __init__(
+        self, parts: Sequence[Part], before: TableDefinitions, after: TableDefinitions, resets: frozenset[str],
+        deletions: Callable[[Table], Iterable[PendingEvent]] | None = None,
+    ) -> None:  # fmt: skip
+        self._deletions = deletions
         self._parts = parts
         self._before = before
         self._after = after
@@ -114,13 +125,15 @@ class TransactionEvents:
         self._shapes: dict[tuple[int, str], RowShape | None] = {}
         self._rebuilt: set[str] = set()  # tables whose rows this transaction rewrote
 
-    def in_order(self, has_one_clock: bool, appended: Iterable[PendingEvent] = ()) -> Iterator[PendingEvent]:
-        """Yield the transaction's events in order, and then the `appended` ones."""
+    def in_order(
+        self, has_one_clock: bool, appended: Iterable[PendingEvent] = (), first: Iterable[PendingEvent] = ()
+    ) -> Iterator[PendingEvent]:
+        """Yield the transaction's events in order, between the `first` and the `appended` ones."""
         of_table: dict[str, int] = {}
         groups = by_transaction([part.header for part in self._parts], has_one_clock)
         names = {header.shard: group[0].transaction for group in groups for header in group}
         number = 0
-        for each in itertools.chain(self._unnumbered(), appended):
+        for each in itertools.chain(first, self._unnumbered(), appended):
             number += 1
             place = of_table[each.table.physical] = of_table.get(each.table.physical, 0) + 1
             yield replace(each, number=number, of_table=place, transaction=names[each.header.shard])
@@ -149,11 +162,11 @@ class TransactionEvents:
     # -- DDL
 
     def _ddl(self) -> Iterator[PendingEvent]:
-        if self._before is self._after:
+        if self._before is self._after and not self._resets:
             return
         header = self._parts[0].header
         changes, empty = table_changes(self._before, self._after)
-        if changes:
+        if changes and self._deletions is None:
             yield PendingEvent(events.DDL, changes[0].table, header, ddl=changes)
         known = {table.id for table in empty}
         empty += [
@@ -164,7 +177,12 @@ class TransactionEvents:
         empty = [table for table in empty if self._after.has_rows_of(table)]
         self._rebuilt = {table.physical for table in empty}
         for table in empty:
-            yield PendingEvent(events.TRUNCATE, table, header)
+            if self._deletions is None:
+                yield PendingEvent(events.TRUNCATE, table, header)
+            else:
+                yield from self._deletions(
+                    self._before.tables.get(table.physical) or self._before.entries[table.schema, table.name]
+                )
 
     # -- rows
 

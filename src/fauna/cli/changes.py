@@ -4,7 +4,8 @@
   faunadb changes --table shop.orders --follow         print new changes to orders until Ctrl-C
   faunadb changes --json --follow --from 1796098190815125.3 | ./consumer
 
---json prints one event per line, in Debezium's envelope format. To resume after an event, pass its source.sequence to --from.
+--json prints one event per line. So does --format debezium, in the format that Debezium's consumers read. To resume after an
+event, pass its source.sequence to --from.
 Without --from, output starts at the database's first commit; with --follow, it starts at the next new commit instead.
 """
 
@@ -35,6 +36,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("--follow", "-f", action="store_true", help="keep waiting for new changes")
     parser.add_argument("--json", action="store_true", help="print one JSON document per line")
+    parser.add_argument("--format", choices=("faunadb", "debezium"), help="print JSON in this format (default: faunadb)")
 
 
 def run(args: argparse.Namespace) -> int:
@@ -45,12 +47,13 @@ def run(args: argparse.Namespace) -> int:
     link = connector(args, ask=sys.stdin.isatty(), existing=True)()
     try:
         tables = [name if "." in name else f"{_database(link, name)}.{name}" for name in args.table]
-        stream = ChangeStream(link, args.begin, tables, follow=args.follow)
+        stream = ChangeStream(link, args.begin, tables, follow=args.follow, format=args.format)
+        as_json = args.json or args.format is not None
         only = args.database if not tables else None
         while events := stream.fetch():
-            _print(events, args.json, only)
+            _print(events, as_json, only)
         while args.follow and not _is_output_closed():
-            _print(stream.fetch(WAIT_MS), args.json, only)
+            _print(stream.fetch(WAIT_MS), as_json, only)
     finally:
         link.close()
     return 0

@@ -16,7 +16,7 @@ WAIT_MS: Final = 2_000
 
 
 class ChangeEvent(dict[str, Any]):
-    """A change event in Debezium's envelope format.
+    """A change event, as a dict of its JSON.
 
     position  pass it to `changes(from_=...)` to resume after this event
     text      the event as it was sent, in JSON
@@ -33,7 +33,10 @@ class ChangeStream:
     `position` in the same transaction as the effects of the event.
     """
 
-    def __init__(self, link: Link, from_: str | datetime | None, tables: Sequence[str], *, follow: bool) -> None:
+    def __init__(
+        self, link: Link, from_: str | datetime | None, tables: Sequence[str], *, follow: bool, format: str | None = None
+    ) -> None:
+        self._more = () if format is None else (None, format)
         self._link = link
         self._tables = ",".join(tables) or None
         self._follow = follow
@@ -58,7 +61,8 @@ class ChangeStream:
 
     def fetch(self, wait_ms: int = 0) -> list[ChangeEvent]:
         """Return the next batch of events, waiting up to `wait_ms` for one. The list is empty if there are none for now."""
-        answer = self._link.run("CALL fauna.changes(%s, %s, %s, %s)", (self._fetched, _AT_ONCE, wait_ms, self._tables))
+        args = self._fetched, _AT_ONCE, wait_ms, self._tables, *self._more
+        answer = self._link.run(f"CALL fauna.changes({', '.join(['%s'] * len(args))})", args)
         assert answer.shape is not None
         events = [_event(position, text) for position, text in answer.rows if text is not None]
         for position, text in answer.rows:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+from fauna.binlog.row_writer import CHANGING_ACTIONS
 from fauna.catalog import difference
 from fauna.catalog.lineage import lineage
 from fauna.catalog.literals import sqlite_literal
@@ -12,13 +13,12 @@ from fauna.catalog.schema import Catalog, Column, ScriptLine, Table
 from fauna.catalog.sqlite import store as records
 from fauna.catalog.values import implicit_default, rounds_floats
 from fauna.cluster_ledger import expected_rows
+from fauna.cluster_ledger.alterations import is_predictable
 from fauna.cluster_ledger.logged_ddl import ALTERED, EMPTIED, MOVED, UNKNOWN
 from fauna.cluster_ledger.row_changes import RowChanges
 from fauna.cluster_ledger.store import ALL_TABLES, Store
 from fauna.cluster_ledger.tables import LedgerTable, column_text, first_rowid, has_history, key_of
-from fauna.ledger.alterations import is_predictable
-from fauna.ledger.unlogged_effects import CHANGING_ACTIONS
-from fauna.ledger.unrounded_floats import has_unrounded_floats
+from fauna.cluster_ledger.unrounded_floats import has_unrounded_floats
 
 
 class CatalogChange:

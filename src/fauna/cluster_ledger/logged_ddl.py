@@ -8,9 +8,9 @@ from typing import Final
 from fauna.binlog.query import Query
 from fauna.catalog.mariadb import SHARED
 from fauna.catalog.schema import Catalog
+from fauna.cluster_ledger.alterations import keeps_every_row
 from fauna.cluster_ledger.tables import key_of
 from fauna.errors import SqlError
-from fauna.ledger.alterations import keeps_every_row
 from fauna.parser import ast, parse
 from fauna.parser.trees import walk
 

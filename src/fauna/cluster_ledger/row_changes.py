@@ -7,31 +7,28 @@ logging, so they must not influence the chain.
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any, Final
 
 from fauna.binlog.cursor import BinlogError
 from fauna.binlog.events import Rows
+from fauna.binlog.row_writer import RowWriter, acting_keys
 from fauna.binlog.table_map import TableMap
 from fauna.bounded_cache import BoundedCache
-from fauna.catalog.cascaded_values import cascaded_by_innodb
-from fauna.catalog.foreign_keys import in_checking_order
 from fauna.catalog.schema import ForeignKey, Table
 from fauna.cluster_ledger import expected_rows
 from fauna.cluster_ledger.logged_ddl import ALTERED
 from fauna.cluster_ledger.store import FROM_PRIMARY, Store
-from fauna.cluster_ledger.tables import ImageDecoder, LedgerTable, first_rowid, has_history, key_of
-from fauna.ledger.unlogged_effects import CHANGING_ACTIONS, lacks_parent_index
+from fauna.cluster_ledger.tables import ImageDecoder, LedgerTable, has_history, key_of
 from fauna.sqltypes import Row
 
 log = logging.getLogger(__name__)
 _TABLES_CACHED: Final = 1024
 _OVERWRITTEN_MAX: Final = 100
-_CHILDREN_AT_ONCE: Final = 1000
 COPYING: Final = "the table was being copied to the chain"
 
 
-class RowChanges:
+class RowChanges(RowWriter[LedgerTable]):
     """The writer of rows. `time_us` is the time of the open block.
 
     has_applied, has_omitted  since they were cleared, a change has been written, or may not have been written exactly
@@ -41,8 +38,12 @@ class RowChanges:
         self.time_us = 0
         self.has_applied = self.has_omitted = False
         self._store, self._state, self._node = store, store.state, node
-        self._first_rowid = first_rowid(store.shard.number)
         self.forget_definitions()
+
+    def read(self, sql: str, *params: Any) -> Sequence[Any]:
+        return self._store.read(sql, *params)
+
+    write = read
 
     def forget_definitions(self) -> None:
         self._tables: dict[int, LedgerTable | None] = {}  # like the next, bounded by the catalog
@@ -53,7 +54,7 @@ class RowChanges:
         """Return a table's form, or None if the ledger does not hold it."""
         if table.id not in self._tables:
             is_held = has_history(table) and self._store.read("SELECT 1 FROM sqlite_schema WHERE name = ?1", table.physical)
-            self._tables[table.id] = LedgerTable(table) if is_held else None
+            self._tables[table.id] = LedgerTable(table, self._store.shard.number) if is_held else None
         return self._tables[table.id]
 
     # ── events ──
@@ -102,34 +103,22 @@ class RowChanges:
                 differs = not _is_same_row(form, held, before)
             if differs:
                 self._note_overwritten(form, row, self._node)
-            self._put(form, held, after)
+            self.put(form, held, after)
             if before is not None and event.cascades:
-                self._cascade(form, before, after)
+                self.cascade(form, before, after)
 
     def _find(self, form: LedgerTable, row: Row) -> Row | None:
         """Return the row with the same key, followed by its rowid."""
         return next(iter(self._store.read(form.query_by_key, *form.key_in(row))), None)
 
-    def _put(self, form: LedgerTable, held: Row | None, row: Row | None, *, confirms: bool = True) -> None:
-        """Replace a row that `_find` has returned."""
-        write, table = self._store.write, form.table
-        if held is not None and (confirms or row is None) and table.physical in self._state.copying:
-            write("DELETE FROM fauna_unconfirmed WHERE table_id = ?1 AND row = ?2", table.id, held[-1])
-        if row is None:
-            if held is not None:
-                write(f"DELETE FROM {table.physical} WHERE rowid = ?1", held[-1])
-            return
-        if held is None and table.physical in self._state.copying or held is not None and form.key_in(held) != form.key_in(row):
-            self._put(form, self._find(form, row), None)
-        if held is None:
-            names, values = ", ".join(form.names), ", ".join(["?"] * len(row))
-            if table.rowid_column is None and not table.row_key:
-                names += ", rowid"
-                values += f", (SELECT coalesce(max(rowid), {self._first_rowid}) + 1 FROM {table.physical})"
-            write(f"INSERT OR REPLACE INTO {table.physical} ({names}) VALUES ({values})", *row)
-        elif changed := [at for at, value in enumerate(row) if value != held[at]]:
-            assigned = ", ".join([f"{form.names[at]} = ?" for at in changed])
-            write(f"UPDATE {table.physical} SET {assigned} WHERE rowid = ?", *[row[at] for at in changed], held[-1])
+    def put(self, form: LedgerTable, held: Row | None, row: Row | None, *, is_logged: bool = True) -> Sequence[Any]:
+        """Replace a row that `_find` has returned, and any other that has the new key."""
+        is_copying = form.table.physical in self._state.copying
+        if held is not None and (is_logged or row is None) and is_copying:
+            self.write("DELETE FROM fauna_unconfirmed WHERE table_id = ?1 AND row = ?2", form.table.id, held[-1])
+        if row is not None and (is_copying if held is None else form.key_in(held) != form.key_in(row)):
+            self.put(form, self._find(form, row), None)
+        return super().put(form, held, row)
 
     def _note_overwritten(self, form: LedgerTable, row: Row, node: str) -> None:
         if form.name not in self._state.effects:
@@ -139,67 +128,23 @@ class RowChanges:
 
     # ── foreign keys ──
 
-    def _keys_to(self, table: Table) -> Sequence[tuple[Table, ForeignKey]]:
-        """Return the foreign keys with actions in InnoDB's order. With several shards, the query nodes log those actions."""
+    def keys_to(self, table: Table) -> Sequence[tuple[Table, ForeignKey]]:
+        """With several shards, the query nodes log all actions."""
         if table.id not in self._children:
             catalog = self._store.catalog
-            found = in_checking_order(catalog, table.schema, table.name) if catalog.slots.shards == 1 else ()
-            acting = [(child, key) for child, key in found if CHANGING_ACTIONS & {key.on_delete, key.on_update}]
-            self._children[table.id] = [(child, key) for child, key in acting if not lacks_parent_index(table, key)]
+            self._children[table.id] = acting_keys(catalog, table) if catalog.slots.shards == 1 else []
         return self._children[table.id]
 
-    def _cascade(self, parent: LedgerTable, before: Row, after: Row | None) -> None:
-        for table, key in self._keys_to(parent.table):
-            action, child = key.on_delete if after is None else key.on_update, self.form_of(table)
-            theirs, own = parent.places(key.ref_columns), child.places(key.columns) if child is not None else None
-            old = [before[at] for at in theirs or ()]
-            if (
-                action not in CHANGING_ACTIONS
-                or None in old
-                or theirs
-                and after is not None
-                and old == [after[at] for at in theirs]
-            ):
-                continue
-            self._note_write(key_of(table.schema, table.name))
-            is_unknown = child is None or theirs is None or own is None
-            if is_unknown or table.physical in self._state.copying:  # the action may reach rows that are not here
-                self.has_omitted = True
-                self.request_copies_below(table)
-                if is_unknown or after is not None:
-                    self.request_copy(table)
-            if child is not None and theirs is not None and own is not None:
-                new: dict[int, Any] | None = dict.fromkeys(own) if action == "SET NULL" else None
-                if after is not None and action == "CASCADE":  # an unchanged part of the key keeps the child's spelling
-                    new = {
-                        mine: cascaded_by_innodb(parent.columns[at].sql_type, child.columns[mine].sql_type, after[at])
-                        for at, mine in zip(theirs, own, strict=True)
-                        if after[at] != before[at]
-                    }
-                self._act(child, key, own, old, new)
+    def orders_children(self, table: Table) -> bool:
+        return bool(self._state.rules) and super().orders_children(table)
 
-    def _act(self, child: LedgerTable, key: ForeignKey, places: list[int], old: list[Any], new: dict[int, Any] | None) -> None:
-        for held in self._matching(child, key, places, old):
-            row = None if new is None else tuple([new.get(at, value) for at, value in enumerate(held[:-1])])
-            self._put(child, held, row, confirms=False)
-            self._cascade(child, held[:-1], row)
-
-    def _matching(self, form: LedgerTable, key: ForeignKey, places: list[int], values: list[Any]) -> Iterator[Row]:
-        """Yield rows as they are at their turn, because the action on one may change another."""
-        read, condition = self._store.read, " AND ".join([f"{form.names[at]} = ?" for at in places])
-        query = f"SELECT rowid FROM {form.table.physical} WHERE {condition}"
-        if self._state.rules and self._keys_to(form.table):  # the order matters only if the action leads to further ones
-            rowids: Iterable[int] = [rowid for (rowid,) in read(f"{query} ORDER BY {form.order_of(key)}", *values)]
-        else:
-            rowids = self._in_pages(query, values)
-        for rowid in rowids:
-            yield from read(f"{form.query} WHERE {condition} AND rowid = ?", *values, rowid)
-
-    def _in_pages(self, query: str, values: list[Any]) -> Iterator[int]:
-        last = float("-inf")
-        while found := self._store.read(f"{query} AND rowid > ? ORDER BY rowid LIMIT {_CHILDREN_AT_ONCE}", *values, last):
-            yield from [rowid for (rowid,) in found]
-            (last,) = found[-1]
+    def note_action(self, parent: Table, child: Table, key: ForeignKey, *, deletes: bool, is_known: bool) -> None:
+        self._note_write(key_of(child.schema, child.name))
+        if not is_known or child.physical in self._state.copying:  # the action may reach rows that are not here
+            self.has_omitted = True
+            self.request_copies_below(child)
+            if not (is_known and deletes):
+                self.request_copy(child)
 
     # ── copies ──
 
@@ -215,7 +160,7 @@ class RowChanges:
         """Request a copy of every table that a change of this one may cascade to."""
         waiting, seen = [table], set[int]()
         while waiting:
-            for child, _ in self._keys_to(waiting.pop()):
+            for child, _ in self.keys_to(waiting.pop()):
                 if child.id not in seen:
                     seen.add(child.id)
                     waiting.append(child)
@@ -237,7 +182,7 @@ class RowChanges:
             if expected_rows.differs(store, form, row):
                 self._note_overwritten(form, row, FROM_PRIMARY)
                 expected_rows.discard(store, form, row)
-            self._put(form, self._find(form, row), tuple(row))
+            self.put(form, self._find(form, row), tuple(row))
         if message["is_last"]:
             store.write(f"DELETE FROM {table.physical} WHERE rowid IN (SELECT row {unconfirmed})")
             self.end_copy(table)

@@ -7,10 +7,11 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.binlog.events import Rows
+from fauna.binlog.row_writer import RowForm, is_stored
 from fauna.binlog.rows import LayoutMismatch, RowDecoder, has_type
 from fauna.binlog.table_map import LoggedColumn, TableMap, read_columns
 from fauna.catalog.mariadb import ROW_KEY, server_collation
-from fauna.catalog.schema import Column, ForeignKey, ScriptLine, Table
+from fauna.catalog.schema import Column, ScriptLine, Table
 from fauna.catalog.sqlite.columns import ROWID, column_class, column_collation
 from fauna.ddl.mariadb.collations import unsupported_collations
 from fauna.ledger.row_copy import selection
@@ -39,53 +40,30 @@ def has_history(table: Table) -> bool:
     return not table.mariadb_only and not unsupported_collations(table) and bool(Layout(table).key)
 
 
-def is_stored(column: Column) -> bool:
-    return not column.generated or column.stored
-
-
 def column_text(table: Table, column: Column) -> str:
     storage = "ANY" if column.sql_type.kind is Kind.SET else column_class(column)  # the 64th member does not fit an integer
     return f"{column.physical} {storage}{' PRIMARY KEY' * (column is table.rowid_column)}{column_collation(column)}"
 
 
-class LedgerTable:
-    """A table that `has_history`. A row has the stored columns in order, and then the hidden row id if MariaDB has one.
+class LedgerTable(RowForm):
+    """A table that `has_history`. A row has the stored columns in order, and then the hidden row id if MariaDB has one."""
 
-    names  the physical name of each value of a row
-    key    the places of the values that identify a row
-    """
-
-    def __init__(self, table: Table) -> None:
-        self.table, self.layout = table, Layout(table)
-        self.name = key_of(table.schema, table.name)
-        self.columns = [column for column in table.columns if is_stored(column)]
-        self.names = [*[column.physical for column in self.columns], *[ROWID] * table.row_key]
+    def __init__(self, table: Table, shard: int = 0) -> None:
+        super().__init__(table, [column for column in table.columns if is_stored(column)], [ROWID] * table.row_key)
+        self.layout, self.name = Layout(table), key_of(table.schema, table.name)
+        names, values = ", ".join(self.names), ", ".join(["?"] * len(self.names))
+        if table.rowid_column is None and not table.row_key:
+            names += ", rowid"
+            values += f", (SELECT coalesce(max(rowid), {first_rowid(shard)}) + 1 FROM {table.physical})"
+        self.insert = f"INSERT OR REPLACE INTO {table.physical} ({names}) VALUES ({values})"
         positions = [at for at, codec in enumerate(self.layout.codecs) if is_stored(codec.column)]
         self.key = [positions.index(at) for at in self.layout.key]
         self._on_server = [_as_on_server(self.layout.codecs[at].column) for at in positions]
         selected, self._decoders = zip(*map(selection, self._on_server), strict=True)
         self.server_query = f"SELECT {', '.join(selected)} FROM {self.layout.name}"
-        self.query = f"SELECT {', '.join(self.names)}, rowid FROM {table.physical}"
         # The first comparison uses the index. The second keeps apart what only this engine's collation calls equal.
         exact = [f"{self.names[at]} = ?{n} AND +{self.names[at]} = ?{n} COLLATE BINARY" for n, at in enumerate(self.key, 1)]
         self.query_by_key = f"{self.query} WHERE {' AND '.join(exact)}"
-
-    def places(self, columns: Sequence[str]) -> list[int] | None:
-        """Return the places of columns in a row, or None if one of them is not stored."""
-        found = [column.physical for column in map(self.table.column, columns) if column is not None and is_stored(column)]
-        return [self.names.index(name) for name in found] if len(found) == len(columns) else None
-
-    def order_of(self, key: ForeignKey) -> str:
-        """Return the ORDER BY list in which InnoDB visits the rows that match one of this table's foreign keys."""
-        table, named = self.table, [name.lower() for name in key.columns]
-        indexes = [each.parts for each in table.indexes if each.kind not in ("FULLTEXT", "SPATIAL")]
-        serving = next((each for each in indexes if [part.column.lower() for part in each[: len(named)]] == named), ())
-        parts = [*serving[len(named) :], *(table.primary_key.parts if table.primary_key else ())]
-        terms = [f"{self.names[at]}{' DESC' * part.descending}" for part in parts for at in self.places([part.column]) or ()]
-        return ", ".join([*terms, *[self.names[at] for at in self.key]])
-
-    def key_in(self, row: Row) -> Row:
-        return tuple([row[at] for at in self.key])
 
     def key_text(self, row: Row) -> str:
         return ", ".join([f"{self._on_server[at].name}={row[at]!r}" for at in self.key])

@@ -6,32 +6,26 @@ import logging
 import pickle
 import re
 from dataclasses import dataclass, field
-from functools import partial
 from typing import Final
 
 from fauna.binlog.events import Begin, Commit, Event, Heartbeat, Prepare, Rows
 from fauna.binlog.gtid import Position
 from fauna.binlog.query import Query
 from fauna.binlog.rows import LayoutMismatch
-from fauna.binlog.table_map import TableMap
-from fauna.bounded_cache import BoundedCache
 from fauna.catalog.schema import Catalog, Sequence, Table
-from fauna.ledger.errors import CannotFollow, Mismatch
-from fauna.ledger.generated_columns import may_differ, stored_generated
+from fauna.ledger.errors import CannotFollow, Mismatch, OtherGeneratedValue
 from fauna.ledger.inner_statements import SETS_SAVEPOINT, SWITCHES_CHECKS
 from fauna.ledger.source import Source
-from fauna.ledger.state import Name, State, listed
+from fauna.ledger.state import Name, listed
 from fauna.ledger.statements import StatementApplier
-from fauna.ledger.table_writer import SequenceWriter, TableWriter
+from fauna.ledger.table_writer import TableWriter, apply_to_sequence
 from fauna.ledger.target import Target
-from fauna.ledger.unlogged_effects import enforces_keys
 from fauna.session.transactions import savepoint_key
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Statements
 from fauna.shard.spool import Spool
 
 log = logging.getLogger(__name__)
-_TABLES_CACHED: Final = 1024
 _PREPARED_MAX: Final = 1000  # each has an open file
 _UNSAVED_MAX: Final = 1000  # groups that changed nothing here
 _CONTROL: Final = re.compile(rb"(BEGIN$|COMMIT$|ROLLBACK$|SAVEPOINT|ROLLBACK TO|XA (?:START|END|COMMIT|ROLLBACK)) ?(.*)", re.S)
@@ -49,14 +43,20 @@ class _Xa:
 class Applier:
     """The applier of one connection's events, which start at `read`. After an exception, `state` must be loaded again.
 
-    read   the position of the groups read so far; it is behind the state's while undecided XA transactions are read again
-    group  the start of the open group
+    read       the position of the groups read so far; it is behind the state's while undecided XA transactions are read again
+    group      the start of the open group
+    changed, defined  the objects of row events and of DDL since the caller emptied these sets
+    overdue    the tables with generated values that the source has not logged, which should be compared soon
+    unchecked  see `TableWriter`
     """
 
-    def __init__(self, source: Source, target: Target, state: State) -> None:
-        self._target, self._state, self._is_mariadb = target, state, source.is_mariadb
-        self._savepoint_key = str.lower if source.has_accented_names else savepoint_key
-        self._statements = StatementApplier(source, target, state, self._mark_stale)
+    def __init__(self, source: Source, target: Target) -> None:
+        state = target.state
+        self._source, self._target, self._state = source, target, state
+        has_accents = source.is_mariadb and source.version_number >= 110500  # which then tell savepoint names apart
+        self._savepoint_key = str.lower if has_accents else savepoint_key
+        self._statements = StatementApplier(source, target, self._doubt, self._mark_stale)
+        self.changed, self.defined, self.overdue, self.unchecked = set[Name](), set[Name](), set[Name](), set[Name]()
         self.read = state.resume or state.position
         self.group: Begin | None = None
         self._is_applied = False  # the open group is being read again
@@ -64,8 +64,8 @@ class Applier:
         self._prepared: dict[bytes, _Xa] = {}
         self._unsaved = 0
         self._written: set[Name] = set()  # by the open group
-        self._writers: BoundedCache[TableMap, TableWriter | SequenceWriter] = BoundedCache(_TABLES_CACHED)
-        self._misfits: BoundedCache[TableMap, Table | Sequence] = BoundedCache(_TABLES_CACHED)
+        self._writer: TableWriter | None = None
+        self._misfits: dict[Name, object] = {}  # the definitions that have not matched the binlog's
 
     def apply(self, event: Event) -> None:
         if isinstance(event, Heartbeat):
@@ -96,6 +96,7 @@ class Applier:
         if event.gtid in self.read:
             raise CannotFollow(f"the GTID {event.gtid} is out of order; set gtid_strict_mode = ON and run FLUSH BINARY LOGS")
         self.group, self._is_applied = event, event.gtid in self._state.position
+        self._target.dating.date(event, self._source.now_us())
         self._xa, self._written = _Xa(self.read) if event.is_xa else None, set()
 
     def _discard_group(self) -> None:
@@ -114,27 +115,24 @@ class Applier:
             state.resume = next((each.start for each in self._prepared.values()), None)
             if state.horizon is not None and not state.position.lacks(state.horizon):
                 state.horizon = None
-            if state.compared_at is not None and not state.position.lacks(state.compared_at):
-                state.compared, state.compared_at = frozenset(), None
             self._unsaved += 1
 
     def _end(self) -> None:
         if self._xa is not None:
             self._replay(self._xa)
         self._advance()
-        ends_gap = self._target.gaps.has_open and not self._state.stale  # of a CREATE TABLE … SELECT without rows
-        if self._target.in_transaction or ends_gap or self._unsaved >= _UNSAVED_MAX:
+        if self._target.in_transaction or self._unsaved >= _UNSAVED_MAX:
             self._commit()
 
     def _commit(self) -> None:
-        self._target.commit_state(self._state)
+        self._target.commit_state()
         self._unsaved = 0
 
-    def _record_ddl(self, writer: Statements, catalog: Catalog, names: set[Name]) -> None:
+    def _record_ddl(self, writer: Statements, catalog: Catalog) -> None:
         """Store the position with a DDL statement. One that rows follow is repeated after a crash, fails, and causes a copy."""
         if self.group is not None and self.group.standalone:
             self._advance()
-        self._target.save(self._state, writer, catalog, unfilled=() if self.group is None else names)
+        self._target.save(writer, catalog)
         self._unsaved = 0
 
     def _query(self, query: Query, group: Begin) -> None:
@@ -154,6 +152,8 @@ class Applier:
                 self._discard_group()
             self._end()
         else:
+            if group.standalone:
+                self._target.dating.date(group, self._source.now_us(), query.duration_s)
             self._change(query)
             if group.standalone and self.group is not None:
                 self._end()
@@ -198,7 +198,8 @@ class Applier:
         elif found := _CONTROL.match(event.text):
             self._savepoint(self._savepoint_key(_unquoted(found[2].decode(errors="replace"))), sets=found[1] == b"SAVEPOINT")
         elif event.has_effect:
-            self._statements.apply(event, self._record_ddl, in_group=self.group is not None and not self.group.standalone)
+            in_group = self.group is not None and not self.group.standalone
+            self.defined |= self._statements.apply(event, self._record_ddl, in_group=in_group)
 
     def _savepoint(self, name: str, *, sets: bool) -> None:
         branch = self._target.writer.branch
@@ -206,59 +207,48 @@ class Applier:
             branch.savepoint(name)
             return
         branch.rollback_to(name)
-        if self._statements.programs.may_contain(SETS_SAVEPOINT, self._target.catalog):
-            self._mark_stale(self._written, "a savepoint of a trigger or a function may hide one with the same name")
+        if SETS_SAVEPOINT in self._statements.programs.words:
+            self._doubt(self._written, "a savepoint of a trigger or a function may hide one with the same name")
 
     def _write(self, event: Rows) -> None:
         name, target = (event.table.database, event.table.name), self._target
         if name in self._state.stale or not self._state.follows(name):
             return
         self._written.add(name)
+        self.changed.add(name)
+        if self._writer is None or self._writer.catalog is not target.catalog:
+            self._writer = TableWriter(
+                target, self._doubt, lambda: SWITCHES_CHECKS in self._statements.programs.words, self.unchecked
+            )
+        relation = target.catalog.relation(*name)
         try:
-            writer = self._writer_of(name, event.table)
-            cascades = event.cascades and event.operation != "INSERT"
-            target.context.foreign_key_checks = cascades and isinstance(writer, TableWriter) and enforces_keys(writer.relation)
-            writer.apply(target.writer, event, may_be_reordered=not self._is_mariadb and len(self._written) > 1)
-            if isinstance(writer, TableWriter) and writer.lacks_derived(event) and self._may_differ(writer.relation):
-                self._state.unverified |= {name}
-                self._state.unverified_since_us.setdefault(writer.relation.id, target.now_us())
+            if isinstance(relation, Sequence):
+                apply_to_sequence(target.writer, relation, event)
+            elif not isinstance(relation, Table):
+                raise Mismatch("the table does not exist in the ledger")
+            elif self._writer.apply(relation, event, may_be_reordered=not self._source.is_mariadb and len(self._written) > 1):
+                self.overdue.add(name)
         except (Mismatch, LayoutMismatch) as problem:
+            if isinstance(problem, LayoutMismatch) and self._state.horizon is None:
+                if self._misfits.get(name) is relation:  # a copy has confirmed this definition
+                    raise CannotFollow(f"the table {listed([name])} cannot be followed: {problem}") from None
+                self._misfits[name] = relation
+            if name in self.overdue or not isinstance(problem, OtherGeneratedValue):
+                target.mark_differing({name})
             self._mark_stale({name}, str(problem))
         except EngineError as problem:
             raise CannotFollow(f"a row of {listed([name])} cannot be stored: {target.explained(problem)}") from None
 
-    def _may_differ(self, table: Table) -> bool:
-        """Tell whether the source may hold other STORED values than those that the ledger computes."""
-        return may_differ(table) or bool(stored_generated(table)) and self._statements.programs.has_before_trigger(table)
-
-    def _writer_of(self, name: Name, logged: TableMap) -> TableWriter | SequenceWriter:
-        catalog = self._target.catalog
-        relation, writer = catalog.relation(*name), self._writers.get(logged)
-        if writer is not None and (writer.catalog is catalog if isinstance(writer, TableWriter) else writer.relation is relation):
-            return writer
-        if not isinstance(relation, (Table, Sequence)):
-            raise Mismatch("the table does not exist in the ledger")
-        try:
-            if isinstance(relation, Table):
-                switches_checks = partial(self._statements.programs.may_contain, SWITCHES_CHECKS, catalog)
-                writer = TableWriter(catalog, relation, logged, self._state.uncomputed.get(name, ()), switches_checks)
-            else:
-                writer = SequenceWriter(relation, logged)
-        except LayoutMismatch as problem:
-            if self._state.horizon is None:
-                if self._misfits.get(logged) is relation:  # a copy has confirmed this definition
-                    raise CannotFollow(f"the table {listed([name])} cannot be followed: {problem}") from None
-                self._misfits.put(logged, relation)
-            raise
-        self._writers.put(logged, writer)
-        return writer
+    def _doubt(self, names: set[Name], reason: str) -> None:
+        if added := names - self._state.unverified - self._state.stale:
+            self._state.mark(added, self._target.catalog, stale=False)
+            self._unsaved = _UNSAVED_MAX  # the gap must begin with this group
+            log.info("%s will be compared after the position '%s': %s", listed(added), self.read, reason)
 
     def _mark_stale(self, names: set[Name], reason: str) -> None:
-        before = self._state.stale
-        self._state.mark_stale(names, self._target.catalog)
-        if added := self._state.stale - before:
-            self._unsaved = _UNSAVED_MAX  # the chain must show from which group on they are stale
-            log.warning("%s will be copied again after the position '%s': %s", listed(added), self.read, reason)
+        self._state.mark(names, self._target.catalog, stale=True)
+        self._unsaved = _UNSAVED_MAX
+        log.warning("%s will be copied again after the position '%s': %s", listed(names), self.read, reason)
 
 
 def _unquoted(name: str) -> str:

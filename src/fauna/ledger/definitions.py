@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import Final, NamedTuple
 
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Catalog, Check, Column, Database, ForeignKey, Index, Relation, Sequence, Table
+from fauna.catalog.values import type_text
 from fauna.importing.definitions import dropped_default_notes, from_mysql, make
-from fauna.ledger.dialects import adapted_table
+from fauna.importing.mysql_expressions import has_expressions
+from fauna.ledger.dialects import adapted_table, warnings
 from fauna.ledger.errors import CannotFollow
-from fauna.ledger.generated_columns import stored_names, with_ordinary_columns
-from fauna.ledger.lost_members import with_known_members
-from fauna.ledger.source import Listing, Source, is_transient
-from fauna.ledger.state import Name, State, listed
+from fauna.ledger.source import Listing, Source
+from fauna.ledger.state import Name, listed
 from fauna.ledger.target import Target
-from fauna.ledger.unlogged_effects import CHANGING_ACTIONS, enforces_keys
 from fauna.link.exceptions import Error
+from fauna.link.sql_text import masked, replaced
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql.runtime.collation import is_supported
 from fauna.sqltypes import CHARS, INTEGERS, Kind, SqlType
 
@@ -24,8 +27,8 @@ ENGINES: Final = frozenset({"innodb", "myisam", "aria", "memory", "csv", "archiv
 """The storage engines whose rows change only through their own table."""
 CHANGED_MEANWHILE: Final = frozenset({1049, 1054, 1146, 1305, 1347, 1360, 1412, 1539, 4089, 4091})
 """The errors for an object that was dropped or altered after it was listed."""
-_STRICTER_HERE: Final = frozenset({f"{charset}_chinese{pad}_ci" for charset in ("big5", "gb2312") for pad in ("", "_nopad")})
-"""The collations in which the source takes a few characters for equal that FaunaDB tells apart."""
+_STORED: Final = re.compile(r" GENERATED ALWAYS AS \(.*\) STORED\b")
+_STORED_COLUMN: Final = re.compile(rf"(?m)^  `(_*)` .*{_STORED.pattern}")
 
 
 class Definition(NamedTuple):
@@ -41,20 +44,11 @@ def qualified(name: Name) -> str:
     return f"{quote_name(name[0])}.{quote_name(name[1])}"
 
 
-def sequences_first(tables: dict[Name, Listing]) -> list[Name]:
-    """Return the tables and sequences in an order in which they can be created."""
-    return sorted([name for name in tables if tables[name].kind != "VIEW"], key=lambda name: tables[name].kind != "SEQUENCE")
-
-
 class Translator:
-    """The reader of definitions. Its draft catalog holds only sequences, which the defaults of tables may use.
+    """The reader of definitions. Its draft catalog holds only sequences, which the defaults of tables may use."""
 
-    known  the catalog that supplies the members which the source shows as question marks; by default, the ledger's
-    """
-
-    def __init__(self, source: Source, target: Target, state: State, known: Catalog | None = None) -> None:
-        self._known = known or target.catalog
-        self._source, self._target, self._state = source, target, state
+    def __init__(self, source: Source, target: Target) -> None:
+        self._source, self._target, self._state = source, target, target.state
         self._catalog = Catalog(next_id=target.catalog.next_id)
         for database in target.catalog.databases.values():
             sequences = {name: each for name, each in database.relations.items() if isinstance(each, Sequence)}
@@ -70,27 +64,40 @@ class Translator:
             raise _refusal(name, f"the binlog does not describe the rows of the engine {listing.engine}")
         if "/* mariadb-5.3 */" in text:
             raise _refusal(name, "it stores times in an old format, which ALTER TABLE … FORCE converts")
-        if isinstance(ours := self._known.relation(*name), Table):
-            text = with_known_members(text, ours, notes)
+        expressions = {listed([name]): text} if has_expressions(text) else {}
         text = adapted_table(text, self._source.version)
         if not self._source.is_mariadb:
             text, lost = from_mysql(text)
             notes += [*lost, *dropped_default_notes(text)]
         try:
-            definition = self._with_stored_columns(name, text, notes)
+            definition = self._with_stored_columns(name, self._with_known_members(name, text), notes)
         except Error as problem:
             raise _refusal(name, problem.message) from None
-        if isinstance(definition.relation, Table):
-            self._check(name, definition.relation)
-            collations, is_replaced = _acting_collations(definition.relation), " is replaced by " in "".join(definition.notes)
-            if collations and is_replaced or not collations.isdisjoint(_STRICTER_HERE):
-                effect = "its foreign key actions can miss rows whose keys are equal only in the source's collation"
-                definition.notes.append(f"{listed([name])}: {effect}")
+        definition.notes.extend(warnings(self._source.version, expressions))
+        if isinstance(table := definition.relation, Table):
+            self._check(name, table)
+            if any(column.generated and not column.stored for column in table.declared_columns):
+                definition.notes.append(f"{listed([name])}: FaunaDB computes its VIRTUAL columns, and does not compare them")
         return definition
 
+    def _with_known_members(self, name: Name, text: str) -> str:
+        """Restore the ENUM and SET members whose four-byte characters the source shows as question marks."""
+        ours = self._target.catalog.relation(*name)
+        for column in ours.columns if isinstance(ours, Table) else ():
+            held, label = column.sql_type, quote_name(column.name)
+            shown = ["".join(["?" if each > "\uffff" else each for each in member]) for member in held.members]
+            for theirs in walk(self._target.parse(text)) if tuple(shown) != held.members else ():
+                if isinstance(theirs, ast.ColumnDef) and theirs.name == column.name and (found := theirs.type.members):
+                    known = [held.members[at] if [each] == shown[at : at + 1] else each for at, each in enumerate(found)]
+                    old, new = [f"{label} {type_text(held.with_(members=tuple(each)))}" for each in (found, known)]
+                    text = text.replace(old, new, 1)
+        return text
+
     def _with_stored_columns(self, name: Name, text: str, notes: list[str]) -> Definition:
-        """Draft a definition. Its STORED columns are ordinary ones if FaunaDB refuses them or has computed other values."""
-        stored = stored_names(text)
+        """Draft a definition. Its STORED columns are ordinary ones if FaunaDB refuses them or has computed other values.
+
+        A value can depend on the writer's time zone or other settings, which the binlog lacks."""
+        stored = tuple([text[slice(*found.span(1))].replace("``", "`") for found in _STORED_COLUMN.finditer(masked(text))])
         if not stored or name not in self._state.uncomputed:
             try:
                 return self._drafted(name, text, list(notes))
@@ -98,22 +105,19 @@ class Translator:
                 if not stored:
                     raise
                 notes = [*notes, f"its STORED generated columns become ordinary columns: {problem.message}"]
-        return self._drafted(name, with_ordinary_columns(text), notes)._replace(uncomputed=stored)
+        return self._drafted(name, replaced(text, _STORED, lambda _: ""), notes)._replace(uncomputed=stored)
 
-    def current(self, names: set[Name]) -> dict[Name, Relation | None]:
-        """Return the source's present tables with these names, or None for a free name. Omit those that cannot be read."""
-        found: dict[Name, Relation | None] = {}
-        for name in names:
-            try:
-                listing = self._source.listing(name)
-                found[name] = self.read(name, listing).relation if listing else None
-            except CannotFollow:
-                continue
-            except Error as problem:
-                if is_transient(problem):
-                    raise
-        self._source.release_tables()
-        return found
+    def current(self, name: Name) -> Definition | None:
+        """Return the source's present table or sequence with this name, or None if there is none that the ledger can hold."""
+        try:
+            listing = self._source.listing(name)
+            return self.read(name, listing) if listing and listing.kind != "VIEW" else None
+        except CannotFollow:
+            return None
+        except Error as problem:
+            if problem.errno not in CHANGED_MEANWHILE:
+                raise
+            return None
 
     def _check(self, name: Name, table: Table) -> None:
         for held in [column.sql_type for column in table.columns]:
@@ -143,13 +147,6 @@ class Translator:
         return Definition(statements, relation, [f"{listed([name])}: left out or changed: {note}" for note in notes])
 
 
-def _acting_collations(table: Table) -> set[str]:
-    """Return the collations of the text columns by which foreign key actions find this table's rows."""
-    acting = [key for key in table.foreign_keys if not CHANGING_ACTIONS.isdisjoint((key.on_delete, key.on_update))]
-    types = [table.by_name[name.lower()].sql_type for key in acting for name in key.columns]
-    return {each.collation for each in types if each.kind in CHARS}
-
-
 def _refusal(name: Name, reason: str) -> CannotFollow:
     return CannotFollow(f"the table {listed([name])} cannot be followed: {reason}; change it, or use --ignore '{listed([name])}'")
 
@@ -157,26 +154,6 @@ def _refusal(name: Name, reason: str) -> CannotFollow:
 def is_same(ours: Relation | None, theirs: Relation | None) -> bool:
     """Return whether two definitions differ at most in what has no effect on rows or their display, such as internal numbers."""
     return _essentials(ours) == _essentials(theirs)
-
-
-def has_same_structure(ours: Relation | None, theirs: Relation | None) -> bool:
-    """Return `is_same` without the texts of expressions and partition bounds, which MariaDB may print in another spelling."""
-    return is_same(_without_expressions(ours), _without_expressions(theirs)) and _partitions(ours) == _partitions(theirs)
-
-
-def _partitions(relation: Relation | None) -> list[str] | None:
-    partitioning = relation.partitioning if isinstance(relation, Table) else None
-    return None if partitioning is None else [each.name for each in partitioning.partitions]
-
-
-def _without_expressions(relation: Relation | None) -> Relation | None:
-    if not isinstance(relation, Table):
-        return relation
-    columns = [
-        replace(each, generated=each.generated and "?", default_expr=each.default_expr and "?") for each in relation.columns
-    ]
-    checks = [replace(each, text=each.column.lower() or each.name) for each in relation.checks]
-    return replace(relation, columns=tuple(columns), checks=tuple(checks), partitioning=None)
 
 
 def has_same_layout(ours: Table, theirs: Table) -> bool:
@@ -207,8 +184,8 @@ def foreign_keys_of(table: Table) -> dict[object, ForeignKey]:
 def _essentials(relation: Relation | None) -> object:
     if not isinstance(relation, Table):
         return replace(relation, id=0) if isinstance(relation, Sequence) else relation
-    columns, checks = [attributes_of(each) for each in relation.columns], set(map(identity_of, relation.checks))
-    keys = set(indexes_of(relation)), set(foreign_keys_of(relation)), enforces_keys(relation)
+    columns, checks = [attributes_of(each) for each in relation.declared_columns], set(map(identity_of, relation.checks))
+    keys = set(indexes_of(relation)), set(foreign_keys_of(relation)), relation.engine.lower() == "innodb", relation.shard_key
     return _layout(relation), columns, checks, keys, relation.partitioning
 
 
@@ -220,19 +197,14 @@ def identity_of(check: Check) -> tuple[str, str]:
 def attributes_of(column: Column) -> object:
     """Return the compared attributes of a column that are not part of the table's layout."""
     held = column.sql_type
-    return display_width(held), held.members, column.default, column.default_expr, column.on_update_now, column.generated
+    return display_width(held), column.default, column.default_expr, column.on_update_now, column.generated
 
 
-def _storage(held: SqlType) -> object:
-    if held.members:
-        return held.kind, held.collation, len(held.members)
-    return held.with_(length=0) if held.kind in INTEGERS else held
+def layout_of(column: Column) -> object:
+    held = column.sql_type.with_(length=0) if column.sql_type.kind in INTEGERS else column.sql_type
+    is_virtual = bool(column.generated) and not column.stored
+    return column.name, held, column.declared, column.nullable, column.auto_increment, is_virtual, column.invisible
 
 
 def _layout(table: Table) -> object:
-    columns = [
-        (each.name, _storage(each.sql_type), each.declared, each.nullable, each.auto_increment,
-         bool(each.generated) and not each.stored, each.invisible)
-        for each in table.columns
-    ]  # fmt: skip
-    return columns, table.collation
+    return [layout_of(each) for each in table.declared_columns], table.collation

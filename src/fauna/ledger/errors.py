@@ -21,10 +21,6 @@ class Mismatch(FaunaError):
     """A difference between a table and the source's, which a new copy removes. The message holds no values of rows."""
 
 
-class Closing(Exception):
-    """The signal that the ledger is being closed."""
-
-
 class OtherGeneratedValue(Mismatch):
     """A STORED generated column of the table `name` has another value here than on the source."""
 

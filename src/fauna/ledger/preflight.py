@@ -1,22 +1,24 @@
-"""The preflight check: the settings, privileges and tables that prevent following a server."""
+"""What prevents following a server: its settings, privileges and tables, or a binlog that does not continue the history."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
-from typing import Final, NamedTuple
+from collections.abc import Iterator
+from contextlib import closing
+from typing import Final
 
-from fauna.catalog.schema import Table
-from fauna.exporting.visibility import hidden_objects
-from fauna.importing.mysql_expressions import dialect_notes, difference_notes, has_expressions, is_other_dialect
-from fauna.ledger.definitions import CHANGED_MEANWHILE, Translator, sequences_first
+from fauna.binlog.cursor import BinlogError
+from fauna.binlog.events import Begin, Heartbeat
+from fauna.binlog.gtid import Gtid, Position
+from fauna.ledger.applier import fingerprint
 from fauna.ledger.errors import CannotFollow
-from fauna.ledger.programs import read_programs, syntax_problem
+from fauna.ledger.refresh import Refresh
 from fauna.ledger.source import Source
 from fauna.ledger.state import State, listed, reserved_note
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
 
+CANNOT_SEND: Final = 1236
 # A variable that the server lacks is no obstacle.
 _REQUIRED: Final = {
     "log_bin": "ON", "binlog_format": "ROW", "binlog_row_image": "FULL", "binlog_row_metadata": "FULL", "gtid_mode": "ON",
@@ -34,13 +36,6 @@ LOSES_CHANGES: Final = frozenset({UNLOGGED_REPLICA, _FILTERED, _NOT_LOGGING})
 """The problems with which the source's binlog lacks changes, and has no trace of them."""
 _PARTIAL_REVOKE: Final = re.compile(r"REVOKE SELECT\b[^`]* ON `((?:[^`]|``)+)`\.\* FROM ")
 _GLOBAL_GRANT: Final = re.compile(r"GRANT (.+?) ON \*\.\* TO ")
-
-
-class Findings(NamedTuple):
-    """The problems, which prevent following, and the notes, which do not."""
-
-    problems: list[str]
-    notes: list[str]
 
 
 def server_problems(source: Source, state: State, *, promotes: bool) -> Iterator[str]:
@@ -74,7 +69,8 @@ def _missing_privileges(source: Source, lines: list[str], promotes: bool) -> lis
     monitors = (
         ["BINLOG MONITOR", "SLAVE MONITOR"] if source.is_mariadb else ["REPLICATION CLIENT", *["XA_RECOVER_ADMIN"] * promotes]
     )
-    return [each for each in ("SELECT", "RELOAD", "REPLICATION SLAVE", *monitors) if held.isdisjoint((each, "ALL PRIVILEGES"))]
+    lock = "LOCK TABLES" if "LOCK TABLES" in held else "RELOAD"
+    return [each for each in ("SELECT", lock, "REPLICATION SLAVE", *monitors) if held.isdisjoint((each, "ALL PRIVILEGES"))]
 
 
 def reserved_databases(source: Source, state: State) -> list[str]:
@@ -83,52 +79,81 @@ def reserved_databases(source: Source, state: State) -> list[str]:
     return [reserved_note(name) for name in sorted({row[0] for row in found if state.is_lost((row[0], row[1]))})]
 
 
-def hidden_notes(source: Source, databases: Iterable[str]) -> list[str]:
-    """Return a note for each kind of object that the account may not see in these databases."""
-    return [f"{name}: left out: {hidden}" for name in databases for hidden in hidden_objects(source.definitions(name))]
-
-
-def program_notes(source: Source, target: Target, state: State) -> list[str]:
-    """Name the views and programs that FaunaDB cannot read, and the expressions that were written for MySQL or MariaDB 11."""
-    left_out, texts, tables = list[str](), list[tuple[str, str]](), source.tables(state)
-    is_foreign = is_other_dialect(source.version)
-    for database, collation in source.databases(state).items():
-        here = {name[1]: listing.kind for name, listing in tables.items() if name[0] == database}
-        try:
-            programs = read_programs(source, database, collation, [name for name in here if here[name] == "VIEW"], left_out)
-            shown = source.definitions(database)
-            defined = {name: shown.shown("TABLE", name) for name in here if here[name] == "BASE TABLE" and is_foreign}
-        except Error as problem:
-            if problem.errno not in CHANGED_MEANWHILE:
-                raise
-            continue
-        texts += [(f"{database}.{name}", text) for name, text in defined.items() if has_expressions(text)]
-        for each in programs:
-            if reason := syntax_problem(target, database, each):
-                left_out.append(f"{each.what} {database}.{each.name}: {reason}")
-            elif is_foreign:
-                texts.append((f"{database}.{each.name}", each.text))
-    known = [f"{name}: {note}" for name, text in texts if not source.is_mariadb for note in difference_notes(text)]
-    return [f"left out: {each}" for each in left_out] + known + dialect_notes(source.version, [name for name, _ in texts])
-
-
-def preflight(source: Source, target: Target, state: State, *, promotes: bool) -> Findings:
-    """Check the server and every followed table, without changing either side."""
+def preflight(source: Source, target: Target, *, promotes: bool, with_rows: bool) -> tuple[list[str], list[str]]:
+    """Check the server, and rehearse the first copy in an empty database. Return what prevents following, and other notes."""
+    state = target.state
     problems, notes = list(server_problems(source, state, promotes=promotes)), reserved_databases(source, state)
-    tables, translator = source.tables(state), Translator(source, target, state)
-    for name in sequences_first(tables):
-        try:
-            definition = translator.read(name, tables[name])
-            notes += definition.notes
-            columns = definition.relation.declared_columns if isinstance(definition.relation, Table) else ()
-            if any(column.generated and not column.stored for column in columns):
-                notes.append(f"{listed([name])}: FaunaDB computes its VIRTUAL columns, and does not compare them")
-        except CannotFollow as refusal:
-            problems.append(str(refusal))
-        except Error as problem:
-            if problem.errno not in CHANGED_MEANWHILE:
-                problems.append(f"the table {listed([name])} cannot be read: {problem.message}")
-    notes += hidden_notes(source, source.databases(state)) + ([] if problems else program_notes(source, target, state))
-    if locked := [name for name, listing in tables.items() if listing.needs_lock]:
+    try:
+        if not problems:
+            take_position(source, state, may_skip_lock=False)
+            source.unlock()
+        problems += Refresh(source, target, notes.append).rehearse(with_rows=with_rows and not problems)
+    except (CannotFollow, BinlogError, Error) as refusal:
+        problems.append(str(refusal))
+    if locked := [name for name, listing in source.tables(state).items() if listing.needs_lock]:
         notes.append(f"all writes on the source wait while tables without transactions are copied: {listed(locked)}")
-    return Findings(problems, notes)
+    return problems, notes
+
+
+def _group_after(source: Source, position: Position) -> Begin | None:
+    """Return the start of the transaction that follows a position, or None if the source's binlogs lack it."""
+    try:
+        with closing(source.events(position)) as events:
+            return next(event for event in events if isinstance(event, Begin))
+    except Error as problem:
+        if problem.errno != CANNOT_SEND:
+            raise
+        return None
+
+
+def _must_be_resumable(source: Source, position: Position) -> None:
+    """Refuse the position of a new snapshot if the source would send transactions that precede it.
+
+    MariaDB resumes a domain at the first GTID in a binlog file that has at least the position's number. If that is an older
+    transaction, the position's own GTID follows it, before the domain's latest one or as that one.
+    """
+    if not source.is_mariadb:
+        return
+    latest: Gtid | None = None
+    with closing(source.events(position)) as events:
+        for event in events:
+            if isinstance(event, Heartbeat):
+                return
+            if not isinstance(event, Begin):
+                continue
+            if event.gtid in position:
+                raise CannotFollow(
+                    f"the GTID {event.gtid} is out of order, so the source would send old transactions again; "
+                    "on the source, set gtid_strict_mode = ON and run FLUSH BINARY LOGS"
+                )
+            latest = latest or source.position().latest(event.gtid.origin)
+            if event.gtid == latest:
+                return
+
+
+def take_position(source: Source, state: State, *, may_skip_lock: bool = True) -> int:
+    """Begin the snapshot for a copy of everything, and return its time. Record a transaction for `must_be_same_source`."""
+    tables = source.tables(state)
+    state.position, time_us = source.begin_snapshot(tables, tables, may_skip_lock=may_skip_lock), source.now_us()
+    state.resume, state.previous, state.last = None, None, ""
+    _must_be_resumable(source, state.position)
+    previous = state.position.without_latest() if state.position.ranges else None
+    if previous is not None and (last := _group_after(source, previous)) is not None:
+        state.previous, state.last = previous, fingerprint(last)
+    return time_us
+
+
+def must_be_same_source(source: Source, state: State) -> None:
+    """Refuse a server whose history is not the one that has been applied."""
+    head = source.position()
+    if head.lacks(state.position):
+        raise CannotFollow(
+            f"the source, at the position '{head}', lacks transactions that the ledger has applied; "
+            "the source may have been restored or replaced"
+        )
+    first = _group_after(source, state.previous) if state.previous is not None else None
+    if first is not None and state.last.startswith(f"{first.gtid} ") and fingerprint(first) != state.last:
+        raise CannotFollow(
+            f"the source's transaction {first.gtid} is not the one that the ledger has applied; "
+            "the source may have been restored or replaced"
+        )

@@ -7,8 +7,10 @@ from contextlib import contextmanager
 from typing import Final
 
 from fauna.access.acl import ROOT
+from fauna.catalog.events import Event
 from fauna.catalog.literals import quote_name, quote_plain
-from fauna.catalog.schema import Catalog, Database, Table, View
+from fauna.catalog.schema import Catalog, Database, Procedure, Table, View
+from fauna.catalog.triggers import Trigger
 from fauna.exporting.definers import Definer, definer
 from fauna.exporting.programs import Program, programs
 from fauna.importing import stand_ins
@@ -21,7 +23,7 @@ from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
 
 _RECURSIVE_VIEW: Final = 1462
-_ROUTINES: Final = {"the function": "FUNCTION", "the procedure": "PROCEDURE"}
+_REPLACEABLE: Final = {"the function": "FUNCTION", "the procedure": "PROCEDURE", VIEW: "VIEW"}
 _EVENT: Final = "the event"
 _BEFORE_ALL_EVENTS: Final = 1.0
 
@@ -65,23 +67,7 @@ def provide_definers(source: Source, target: Target, names: Iterable[tuple[str, 
 
 
 def definers_in(catalog: Catalog) -> set[tuple[str, str]]:
-    found: list[str] = []
-    for database in catalog.databases.values():
-        relations = database.relations.values()
-        found += [each.definer for each in relations if isinstance(each, View)]
-        found += [trigger.definer for each in relations if isinstance(each, Table) for trigger in each.triggers]
-        found += [each.definer for each in (*database.procedures.values(), *database.functions.values())]
-        found += [each.definer for each in database.events.values()]
-    return {each.rpartition("@")[::2] for each in found}
-
-
-def disable_finished_events(source: Source, target: Target) -> None:
-    """Disable the events that the source's scheduler has disabled, which it does not log."""
-    target.use("")
-    for schema, name in source.rows("SELECT event_schema, event_name FROM information_schema.events WHERE status = 'DISABLED'"):
-        database = target.catalog.database(schema)
-        if database is not None and any(event.name == name for event in database.events.values()):
-            target.run(f"ALTER EVENT {qualified((schema, name))} DISABLE")
+    return {each.definer.rpartition("@")[::2] for database in catalog.databases.values() for _, each in _programs_in(database)}
 
 
 def has_enabled_events(catalog: Catalog) -> bool:
@@ -102,29 +88,17 @@ def replace_programs(target: Target, wanted: dict[str, list[Program]]) -> list[s
 
     target.use("")
     for database, found in wanted.items():
-        # Dropping a routine would revoke the privileges that were granted on it here.
-        replaced = {(_ROUTINES[each.what], each.name) for each in found if each.what in _ROUTINES}
-        for kind, name in _programs_in(target.catalog.databases[database]):
-            if (kind, name) not in replaced:
-                target.run(f"DROP {kind} {qualified((database, name))}")
+        # Dropping a routine would revoke the privileges that were granted on it here, and readers would miss a view.
+        replaced = {(_REPLACEABLE[each.what], each.name) for each in found if each.what in _REPLACEABLE}
+        for kind, ours in _programs_in(target.catalog.databases[database]):
+            if (kind, ours.name) not in replaced:
+                target.run(f"DROP {kind} {qualified((database, ours.name))}")
     failed = run_in_dependency_order({each: each for each in labelled}, create)
     target.use("")
     for database, program in [labelled[label] for label in failed]:
-        if program.what in _ROUTINES:
-            target.run(f"DROP {_ROUTINES[program.what]} IF EXISTS {qualified((database, program.name))}")
+        if program.what in _REPLACEABLE:
+            target.run(f"DROP {_REPLACEABLE[program.what]} IF EXISTS {qualified((database, program.name))}")
     return [*changes, *[f"{label}: {why}" for label, why in failed.items()]]
-
-
-def syntax_problem(target: Target, database: str, program: Program) -> str:
-    """Return why FaunaDB cannot read a program's text or settings, or ''. This needs none of the tables that it uses."""
-    try:
-        target.use(database, sql_mode=program.sql_mode)
-        make(target.parse, program.text)
-    except Error as problem:
-        return problem.message
-    finally:
-        target.use("")
-    return ""
 
 
 def _create(target: Target, database: str, program: Program) -> list[str]:
@@ -137,7 +111,7 @@ def _create(target: Target, database: str, program: Program) -> list[str]:
     replacing = program.text.replace("CREATE ", "CREATE OR REPLACE ", 1)
     with _database_collation(target, database, program.database_collation):
         target.use(database, **settings)
-        changes = make(target.run, replacing if program.what in _ROUTINES else program.text)
+        changes = make(target.run, replacing if program.what in _REPLACEABLE else program.text)
         if program.what == _EVENT and not _is_enabled(target.catalog.databases[database], program.name):
             target.use(database, timestamp=_BEFORE_ALL_EVENTS, **settings)  # it may be overdue, and must then still run
             make(target.run, replacing)
@@ -162,11 +136,12 @@ def _database_collation(target: Target, database: str, collation: str) -> Iterat
             target.run(f"{alter} {quote_plain(current)}")
 
 
-def _programs_in(database: Database) -> Iterator[tuple[str, str]]:
-    for relation in database.relations.values():
-        if isinstance(relation, View):
-            yield "VIEW", relation.name
-        elif isinstance(relation, Table):
-            yield from [("TRIGGER", trigger.name) for trigger in relation.triggers]
-    yield from [(routine.kind, routine.name) for routine in (*database.procedures.values(), *database.functions.values())]
-    yield from [("EVENT", event.name) for event in database.events.values()]
+def _programs_in(database: Database) -> list[tuple[str, View | Trigger | Procedure | Event]]:
+    """Return the views and stored programs, each after the word that DROP uses for it."""
+    relations = database.relations.values()
+    return [
+        *[("VIEW", each) for each in relations if isinstance(each, View)],
+        *[("TRIGGER", trigger) for each in relations if isinstance(each, Table) for trigger in each.triggers],
+        *[(each.kind, each) for each in (*database.procedures.values(), *database.functions.values())],
+        *[("EVENT", each) for each in database.events.values()],
+    ]

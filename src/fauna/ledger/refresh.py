@@ -7,60 +7,59 @@ after the copy as the *horizon*: DDL up to there makes its objects stale again.
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 
 from fauna.binlog.cursor import BinlogError
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.catalog.schema import Relation, Sequence, Table, View
 from fauna.exporting.programs import Program
+from fauna.exporting.visibility import hidden_objects
 from fauna.importing.definitions import make
-from fauna.ledger.corrections import correct, correctable
-from fauna.ledger.definitions import CHANGED_MEANWHILE, Definition, Translator, is_same, qualified, sequences_first
-from fauna.ledger.errors import CannotFollow, RowsRefused
-from fauna.ledger.preflight import hidden_notes
+from fauna.ledger.corrections import correct
+from fauna.ledger.definitions import CHANGED_MEANWHILE, Definition, Translator, has_same_layout, is_same, qualified
+from fauna.ledger.dialects import warnings
+from fauna.ledger.errors import CannotFollow, OtherGeneratedValue, RowsRefused
 from fauna.ledger.programs import definers_in, provide_definers, read_programs, replace_programs
 from fauna.ledger.row_copy import copy_rows, source_batches
 from fauna.ledger.source import Source
-from fauna.ledger.state import Name, State, listed
-from fauna.ledger.table_writer import VIOLATIONS, raise_counter, set_sequence
+from fauna.ledger.state import Name, listed
+from fauna.ledger.table_writer import VIOLATIONS, TableForm, raise_counter, set_sequence
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
 from fauna.progress import Progress
 from fauna.shard.engine_errors import EngineError, NotNullViolation, UniqueViolation
 from fauna.sqltypes import INT64_MAX
-from fauna.txn.history_gaps import FIRST_COPY_US
 
 log = logging.getLogger(__name__)
 
 
 class Refresh:
-    """One attempt. An object that the source changes meanwhile stays stale. Without `has_readers`, each batch is a commit."""
+    """One attempt. An object that the source changes meanwhile stays stale. In the first copy, each batch is a commit.
 
-    def __init__(self, source: Source, target: Target, state: State, *, has_readers: bool) -> None:
-        self._source, self._target, self._state, self._has_readers = source, target, state, has_readers
-        self._databases = source.databases(state)
-        self._tables = {name: each for name, each in source.tables(state).items() if name[0] in self._databases}
+    note  is told what is left out or changed
+    """
+
+    def __init__(self, source: Source, target: Target, note: Callable[[str], None]) -> None:
+        self._source, self._target, self._state, self._note = source, target, target.state, note
+        self._databases = source.databases(self._state)
+        self._tables = {name: each for name, each in source.tables(self._state).items() if name[0] in self._databases}
         self._postponed: set[Name] = set()
-        self._translator = Translator(source, target, state)
+        self._translator = Translator(source, target)
         self._progress = Progress("follow")
-        self._began_us = target.now_us()
 
     def run(self, *, is_patient: bool) -> bool:
-        """Copy, and end the snapshot. If `is_patient`, return False instead of replacing a table that unread DDL may alter."""
-        state, target = self._state, self._target
-        self._find_stale()
+        """Copy, and end the snapshot. If `is_patient`, return False instead of reshaping a table that unread DDL may alter."""
+        state, target, time_us = self._state, self._target, self._target.dating.upcoming_us
         definitions = self._read_definitions()
-        if is_patient and self._drops_tables(definitions) and state.position.lacks(self._source.position()):
+        if is_patient and self._reshapes_tables(definitions) and state.position.lacks(self._source.position()):
             self._source.end_snapshot()
             return False
-        if differing := correctable(target, definitions):
-            self._commit()  # after a crash, the altered tables must be stale
-            correct(target, differing)
         self._define(definitions)
         state.uncomputed = {name: each for name, each in state.uncomputed.items() if name not in state.stale - self._postponed}
         state.uncomputed |= {name: list(each.uncomputed) for name, each in definitions.items() if each.uncomputed}
-        self._copy_programs()
+        self._postponed |= copy_programs(self._source, target, {name for name in state.stale if not name[1]}, self._note)
+        self._source.release_tables()
         names = sorted(definitions, key=lambda name: not self._tables[name].needs_lock)
         for done, name in enumerate(names):
             with self._unless_changed(name):
@@ -69,26 +68,40 @@ class Refresh:
         self._source.end_snapshot()
         horizon, copied = self._source.position(), state.stale
         state.horizon = horizon if state.position.lacks(horizon) else None
-        state.stale, state.unverified = frozenset(), state.unverified - copied
-        state.mark_stale(self._postponed, target.catalog)
-        waiting = {
-            each.id for name in state.stale | state.unverified if isinstance(each := target.catalog.relation(*name), Table)
-        }
-        state.unverified_since_us = {table: since for table, since in state.unverified_since_us.items() if table in waiting}
-        state.is_incomplete &= bool(state.stale)
-        self._commit()
-        if not state.is_incomplete:
-            target.admit_readers()
+        state.stale = frozenset()
+        state.mark(self._postponed, target.catalog, stale=True)
+        target.verified_us |= dict.fromkeys(copied - state.stale, max(time_us, target.dating.upcoming_us))
+        if state.is_incomplete and not state.stale:
+            state.is_incomplete, state.verified_us = False, target.dating.upcoming_us
+        target.commit_state()
         log.info("copied %s at the position '%s'", listed(copied - state.stale) or "nothing", state.position)
         return True
 
-    def _drops_tables(self, definitions: dict[Name, Definition]) -> bool:
-        ours = {name: self._target.catalog.relation(*name) for name in self._state.stale}
-        kept = {name for name, each in definitions.items() if is_same(ours[name], each.relation)}
-        return any(isinstance(relation, Table) and name not in kept for name, relation in ours.items())
+    def rehearse(self, *, with_rows: bool) -> Iterator[str]:
+        """Create everything in an empty database, store each batch of rows only to undo it, and yield what fails.
 
-    def _commit(self) -> None:
-        self._target.commit_state(self._state, self._began_us)
+        A table whose definition was adapted is stored whole, because its keys may take more rows for equal."""
+        target, refusals = self._target, list[str]()
+        definitions = self._read_definitions(refusals)
+        yield from refusals
+        self._define(definitions)
+        copy_programs(self._source, target, {name for name in self._state.stale if not name[1]}, self._note)
+        for done, name in enumerate(definitions if with_rows else ()):
+            after_batch = (lambda: None) if definitions[name].notes else target.rollback
+            try:
+                if isinstance(table := target.catalog.relation(*name), Table):
+                    with suppress(OtherGeneratedValue), self._unless_changed(name):  # the source's values would be stored
+                        self._copy_table(table, done / len(definitions), after_batch)
+            except CannotFollow as refusal:
+                yield str(refusal)
+                return
+            target.rollback()
+        self._progress.end()
+
+    def _reshapes_tables(self, definitions: dict[Name, Definition]) -> bool:
+        theirs = {name: each.relation for name, each in definitions.items() if isinstance(each.relation, Table)}
+        ours = {name: each for name in self._state.stale if isinstance(each := self._target.catalog.relation(*name), Table)}
+        return any(name not in theirs or not has_same_layout(table, theirs[name]) for name, table in ours.items())
 
     @contextmanager
     def _unless_changed(self, name: Name) -> Iterator[None]:
@@ -109,66 +122,45 @@ class Refresh:
         theirs = {*self._tables, *[(database, "") for database in self._databases]}
         state.stale |= {(name[0], "") for name in state.stale if (name[0], "") not in ours & theirs or self._is_view(name)}
         state.stale |= ours | theirs if state.copies_all else {name for name in ours ^ theirs if (name[0], "") in state.stale}
-        state.copies_all = False
+        state.copies_all, state.unverified = False, state.unverified - state.stale
 
     def _is_view(self, name: Name) -> bool:
         return name in self._tables and self._tables[name].kind == "VIEW"
 
-    def _read_definitions(self) -> dict[Name, Definition]:
-        found = {}
-        for name in sequences_first(self._tables):
-            if name in self._state.stale:
+    def _read_definitions(self, refusals: list[str] | None = None) -> dict[Name, Definition]:
+        self._find_stale()
+        found, names = {}, [name for name, each in self._tables.items() if name in self._state.stale and each.kind != "VIEW"]
+        for name in sorted(names, key=lambda name: self._tables[name].kind != "SEQUENCE"):  # defaults may use sequences
+            try:
                 with self._unless_changed(name):
                     found[name] = self._translator.read(name, self._tables[name])
+            except CannotFollow as refusal:
+                if refusals is None:
+                    raise
+                refusals.append(str(refusal))
         return found
 
     def _define(self, definitions: dict[Name, Definition]) -> None:
-        """Drop and create what differs. Readers of a new table wait until it is filled."""
-        state, target, catalog = self._state, self._target, self._target.catalog
+        """Alter the tables that differ. Drop and create what still differs then."""
+        state, target = self._state, self._target
+        target.commit_state()  # after a crash, the altered tables must be stale
+        correct(target, {name: each.relation for name, each in definitions.items() if isinstance(each.relation, Table)})
+        catalog = target.catalog
         created = {name: each for name, each in definitions.items() if not is_same(catalog.relation(*name), each.relation)}
-        if created:
-            target.block_readers(definitions if state.is_incomplete else created)
-            state.is_incomplete = True
-            state.stale |= {(database, "") for database, _ in created}  # triggers are dropped with their table
-        self._commit()
+        state.stale |= {(database, "") for database, _ in created}  # triggers are dropped with their table
         target.use("")
         for name in sorted(state.stale - self._postponed, reverse=True):
             relation = catalog.relation(*name)
             if not name[1]:
-                self._define_database(name[0])
+                _define_database(target, name[0], self._databases.get(name[0]))
             elif relation is not None and (name in created or name not in definitions):
                 target.run(f"DROP {_kind(relation)} {qualified(name)}")
         for name, definition in created.items():
             target.use(name[0])
             for statement in definition.statements:
                 target.run(statement)
-            for note in definition.notes if self._has_readers else ():
-                log.warning("%s", note)
-        if created:  # the commit puts the new tables into a gap
-            target.commit_state(state, self._began_us if self._has_readers else FIRST_COPY_US)
-
-    def _define_database(self, name: str) -> None:
-        ours, collation = self._target.catalog.database(name), self._databases.get(name)
-        if collation is None:
-            self._target.run(f"DROP DATABASE IF EXISTS {quote_name(name)}")
-        elif ours is None or ours.collation != collation:
-            verb = "CREATE" if ours is None else "ALTER"
-            make(self._target.run, f"{verb} DATABASE {quote_name(name)} COLLATE {quote_plain(collation)}")
-
-    def _copy_programs(self) -> None:
-        wanted: dict[str, list[Program]] = {}
-        left_out: list[str] = []
-        for database, collation in self._databases.items():
-            if (database, "") in self._state.stale:
-                views = [name[1] for name in self._tables if name[0] == database and self._is_view(name)]
-                with self._unless_changed((database, "")):
-                    for note in hidden_notes(self._source, [database]) if self._has_readers else ():
-                        log.warning("%s", note)
-                    wanted[database] = read_programs(self._source, database, collation, views, left_out)
-        for note in left_out + replace_programs(self._target, wanted):
-            log.warning("left out or changed: %s", note)
-        if wanted:
-            provide_definers(self._source, self._target, definers_in(self._target.catalog))
+            for note in definition.notes:
+                self._note(note)
 
     def _copy(self, name: Name, definition: Definition, done: float) -> None:
         source, target, relation = self._source, self._target, self._target.catalog.relation(*name)
@@ -184,26 +176,59 @@ class Refresh:
             ((following, cycles),) = source.rows(f"SELECT next_not_cached_value, cycle_count FROM {qualified(name)}")
             set_sequence(target.writer, relation, min(int(following), INT64_MAX), int(cycles))
         elif isinstance(relation, Table):
-            self._copy_table(name, relation, done)
+            self._copy_table(relation, done, target.commit if self._state.is_incomplete else lambda: None)
             copy_counter(source, target, relation)
 
-    def _copy_table(self, name: Name, table: Table, done: float) -> None:
-        rows = 0
+    def _copy_table(self, table: Table, done: float, after_batch: Callable[[], None]) -> None:
+        rows, form, name = 0, TableForm(table), (table.schema, table.name)
 
         def inserted(count: int) -> None:
             nonlocal rows
             rows += count
             self._progress(done, f"copying {listed([name])}: {rows:,} rows")
-            if not self._has_readers:
-                self._target.commit()
+            after_batch()
 
         try:
-            copy_rows(self._target, table, source_batches(self._source, table), inserted)
+            copy_rows(self._target, form, source_batches(self._source, form), inserted)
         except (UniqueViolation, NotNullViolation) as problem:
             advice = "run CHECK TABLE on the source, and look for a replaced collation or a NUL character in a prefix key"
             raise RowsRefused(f"the rows of {listed([name])} violate {VIOLATIONS[type(problem)]}; {advice}") from None
         except (BinlogError, EngineError) as problem:
             raise CannotFollow(f"the rows of {listed([name])} cannot be stored: {self._target.explained(problem)}") from None
+
+
+def _define_database(target: Target, name: str, collation: str | None) -> None:
+    ours = target.catalog.database(name)
+    if collation is None:
+        target.run(f"DROP DATABASE IF EXISTS {quote_name(name)}")
+    elif ours is None or ours.collation != collation:
+        make(target.run, f"{'CREATE' if ours is None else 'ALTER'} DATABASE {quote_name(name)} COLLATE {quote_plain(collation)}")
+
+
+def copy_programs(source: Source, target: Target, names: set[Name], note: Callable[[str], None]) -> set[Name]:
+    """Give databases the source's collations, views and programs. Return those that the source has changed meanwhile."""
+    wanted, left_out, postponed = dict[str, list[Program]](), list[str](), set[Name]()
+    views = [name for name, listing in source.tables(target.state).items() if listing.kind == "VIEW"] if names else []
+    for database, collation in source.databases(target.state).items():
+        if (database, "") in names:
+            try:
+                wanted[database] = read_programs(source, database, collation, [v[1] for v in views if v[0] == database], left_out)
+                for hidden in hidden_objects(source.definitions(database)):
+                    note(f"{database}: left out: {hidden}")
+                target.use("")
+                _define_database(target, database, collation)
+            except Error as problem:
+                if problem.errno not in CHANGED_MEANWHILE:
+                    raise
+                postponed.add((database, ""))
+    for each in left_out + replace_programs(target, wanted):
+        note(f"left out or changed: {each}")
+    texts = {f"{database}.{each.name}": each.text for database, found in wanted.items() for each in found}
+    for each in warnings(source.version, texts):
+        note(each)
+    if wanted:
+        provide_definers(source, target, definers_in(target.catalog))
+    return postponed
 
 
 def copy_counter(source: Source, target: Target, table: Table) -> None:

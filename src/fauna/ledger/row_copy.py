@@ -15,11 +15,11 @@ import apsw
 from fauna.binlog.cursor import BinlogError
 from fauna.binlog.values import Convert, text_decoder
 from fauna.catalog.literals import quote_name
-from fauna.catalog.schema import Column, Table
+from fauna.catalog.schema import Column
 from fauna.catalog.values import set_text
 from fauna.ledger.definitions import qualified
 from fauna.ledger.source import Source
-from fauna.ledger.table_writer import Inserter, source_columns
+from fauna.ledger.table_writer import TableForm
 from fauna.ledger.target import Target
 from fauna.rowstore.values import Codec
 from fauna.shard.spool import Spool
@@ -51,6 +51,8 @@ def _checked_selection(column: Column, is_mariadb: bool) -> tuple[str, Convert]:
         return f"CONCAT({selected}, ':', {quote_name(column.name)})", partial(_binary_member, column, decode)
     if not is_mariadb and column.sql_type.kind in CHARS and column.sql_type.collation.startswith("utf8mb4"):
         return f"CONVERT({selected} USING utf8mb4)", decode  # the source's column may be in gb18030
+    if column.sql_type.kind in (Kind.FLOAT, Kind.DOUBLE):
+        return selected, lambda raw: decode(raw) or 0.0  # FaunaDB has no negative zero
     return selected, decode
 
 
@@ -63,13 +65,14 @@ def _binary_member(column: Column, decode: Convert, raw: bytes) -> Stored:
     return decode(digits)
 
 
-def source_batches(source: Source, table: Table) -> Iterator[list[Row]]:
+def source_batches(source: Source, form: TableForm) -> Iterator[list[Row]]:
     """Yield the source's rows as stored values, in bounded batches."""
-    selected, decoders = zip(*[_checked_selection(column, source.is_mariadb) for column in source_columns(table)], strict=True)
+    checked = [_checked_selection(column, source.is_mariadb) for column in form.columns]
+    selected, decoders = [each[0] for each in checked] or ["1"], [each[1] for each in checked]
     batch: list[Row] = []
     size = 0
-    for raw in source.link.raw_rows(f"SELECT {', '.join(selected)} FROM {qualified((table.schema, table.name))}", stored=True):
-        batch.append(tuple([None if value is None else decode(value) for decode, value in zip(decoders, raw, strict=True)]))
+    for raw in source.link.raw_rows(f"SELECT {', '.join(selected)} FROM {qualified(form.name)}", stored=True):
+        batch.append(tuple([None if value is None else decode(value) for decode, value in zip(decoders, raw, strict=False)]))
         size += sum(map(len, filter(None, raw)))
         if len(batch) >= _BATCH_ROWS or size >= _BATCH_BYTES:
             yield batch
@@ -77,20 +80,20 @@ def source_batches(source: Source, table: Table) -> Iterator[list[Row]]:
     yield batch
 
 
-def is_empty(target: Target, table: Table) -> bool:
-    return not list(target.shard.autocommit_query(f"SELECT 1 FROM {table.physical} LIMIT 1", (), inline=False))
+def checksum(rows: Iterable[Row]) -> int:
+    """Return a sum of the rows' hashes, which does not depend on their order."""
+    return sum(int.from_bytes(hashlib.blake2b(repr(row).encode(), digest_size=16).digest()) for row in rows)
 
 
-def copy_rows(target: Target, table: Table, batches: Iterable[list[Row]], inserted: Callable[[int], None]) -> None:
+def copy_rows(target: Target, form: TableForm, batches: Iterable[list[Row]], inserted: Callable[[int], None]) -> None:
     """Make the table hold exactly these rows, in the target's transaction. `inserted` is told the size of each batch."""
-    inserter = Inserter(table, source_columns(table))
-    target.context.foreign_key_checks = False
-    for batch in batches if is_empty(target, table) else _after_deleting_others(target, table, batches):
-        inserter.insert(target.writer, batch)
+    is_empty = not list(target.shard.autocommit_query(f"{form.query} LIMIT 1", (), inline=False))
+    for batch in batches if is_empty else _after_deleting_others(target, form, batches):
+        form.insert_all(target.writer, batch)
         inserted(len(batch))
 
 
-def _after_deleting_others(target: Target, table: Table, batches: Iterable[list[Row]]) -> Iterator[list[Row]]:
+def _after_deleting_others(target: Target, form: TableForm, batches: Iterable[list[Row]]) -> Iterator[list[Row]]:
     """Delete the rows that are not among the given ones, then yield those that the table lacks.
 
     The temporary database is not encrypted, so it holds only keyed hashes."""
@@ -103,13 +106,12 @@ def _after_deleting_others(target: Target, table: Table, batches: Iterable[list[
         scratch.execute(_TAKE, (digest(row),))
         return bool(scratch.changes())
 
-    select = f"SELECT rowid, {', '.join([column.physical for column in source_columns(table)])} FROM {table.physical}"
     with closing(apsw.Connection("")) as scratch, closing(Spool()) as missing:
         scratch.execute("BEGIN; CREATE TABLE ours (digest BLOB, id INTEGER, PRIMARY KEY (digest, id)) WITHOUT ROWID")
-        with closing(target.shard.autocommit_query(select, (), inline=False)) as rows:
-            scratch.executemany("INSERT INTO ours VALUES (?, ?)", ((digest(row[1:]), row[0]) for row in rows))
+        with closing(target.shard.autocommit_query(form.query, (), inline=False)) as rows:
+            scratch.executemany("INSERT INTO ours VALUES (?, ?)", ((digest(row[:-1]), row[-1]) for row in rows))
         for batch in batches:
             missing.add(marshal.dumps([row for row in batch if not is_present(row)]))
         extra = scratch.execute("SELECT id FROM ours ORDER BY id")
-        target.writer.write_many(f"DELETE FROM {table.physical} WHERE rowid = ?1", extra)
+        target.writer.write_many(f"DELETE FROM {form.table.physical} WHERE rowid = ?1", extra)
         yield from map(marshal.loads, missing)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Generator
-from contextlib import suppress
+from collections.abc import Collection, Generator
+from contextlib import closing, suppress
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -14,7 +14,8 @@ from fauna.binlog.events import Event
 from fauna.binlog.gtid import Position
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.snapshot import Snapshot
-from fauna.ledger.state import Name, State
+from fauna.ledger.errors import CannotFollow
+from fauna.ledger.state import Name, State, listed
 from fauna.link.address import Address
 from fauna.link.exceptions import Error
 from fauna.link.server_link import ServerLink
@@ -27,6 +28,8 @@ _PATIENT: Final = "SET net_write_timeout = 86400, wait_timeout = 86400"
 # The source ends a silent connection after these times, so that a stalled ledger does not go on blocking its writers.
 _LOCK_SILENCE_MAX_S, _KEPT_LOCK_SILENCE_MAX_S = 10, 600
 _TRANSIENT: Final = frozenset({1040, 1053, 1158, 1159, 1160, 1161, 1203, 1205, 1213, 1317, 1927, 2002, 2003, 2006, 2013, 4031})
+_DENIED: Final = (1044, 1045, 1227)
+_LOCK_FREE_ATTEMPTS: Final = 50
 _MARIADB_COMMENT: Final = re.compile(r"/\*M!.*?\*/", re.DOTALL)
 _TABLES: Final = (
     "SELECT t.table_schema, t.table_name, t.table_type, t.engine, e.transactions FROM information_schema.tables t "
@@ -69,15 +72,21 @@ class Definitions(Snapshot):
 
 
 class Source:
-    """A connection for queries, and further ones for the binlog."""
+    """A connection for queries, and further ones for the binlog.
+
+    locks_taken  counts the snapshots for which the source's writers had to wait
+    """
 
     def __init__(self, address: Address) -> None:
         self._address = replace(address, database=None, read_timeout=address.read_timeout or _QUERY_TIMEOUT_S)
         self.link = ServerLink(self._address)
         self._links = [self.link]
         self.is_locked = self._has_snapshot = False
+        self.locks_taken = self._clock_offset_us = 0
         try:
             self.version = self.value("SELECT VERSION()")
+            major, minor, patch = map(int, re.findall(r"\d+", self.version)[:3])
+            self.version_number = major * 10_000 + minor * 100 + patch
             self.is_mariadb = "MariaDB" in self.version
             self.link.run(
                 f"{_PATIENT}, sql_mode = '', time_zone = '+00:00', autocommit = 1, sql_quote_show_create = 1, "
@@ -90,29 +99,13 @@ class Source:
                 self.link.run("SET information_schema_stats_expiry = 0")
             if not self.is_mariadb and self.version_number >= 80030:
                 self.link.run("SET show_gipk_in_create_table_and_information_schema = ON")
-            self.clock_offset_s = float(self.value("SELECT UNIX_TIMESTAMP(NOW(6))")) - time.time()
             self.logs_replicated = "ON" in self.pairs("SHOW GLOBAL VARIABLES LIKE 'log\\_%\\_updates'").values()
-            self.default_engine = self.value("SELECT @@global.default_storage_engine")
+            self._has_binlog_files = not any(self.pairs("SHOW GLOBAL VARIABLES LIKE 'binlog_storage_engine'").values())
+            self.timed_position()
             self.default_collations = {row[0]: row[2] for row in self.rows("SHOW CHARACTER SET")}
         except BaseException:
             self.close()
             raise
-
-    @property
-    def version_number(self) -> int:
-        """The version as an executable comment writes it, such as 101114."""
-        major, minor, patch = map(int, re.findall(r"\d+", self.version)[:3])
-        return major * 10_000 + minor * 100 + patch
-
-    @property
-    def has_accented_names(self) -> bool:
-        """Whether an accent tells two savepoint names apart, as it does since MariaDB 11.5."""
-        return self.is_mariadb and self.version_number >= 110500
-
-    @property
-    def omits_generated_values(self) -> bool:
-        """Whether its binlog may lack the values of STORED columns. MariaDB 10.11 logs them, and 11.8 does not always."""
-        return self.is_mariadb and self.version_number >= 110000
 
     def rows(self, sql: str) -> list[list[str]]:
         """Return a result as texts, with '' for NULL."""
@@ -125,7 +118,17 @@ class Source:
         return {row[0]: row[1] for row in self.rows(sql)}
 
     def position(self) -> Position:
-        return Position.parse(self.value(f"SELECT @@global.{'gtid_binlog_pos' if self.is_mariadb else 'gtid_executed'}"))
+        return self.timed_position()[1]
+
+    def timed_position(self) -> tuple[int, Position]:
+        """Return a time on the source's clock, and a position that has every commit up to then."""
+        variable, sent_us = "gtid_binlog_pos" if self.is_mariadb else "gtid_executed", time.time_ns() // 1000
+        ((now, text),) = self.rows(f"SELECT FLOOR(UNIX_TIMESTAMP(NOW(6)) * 1000000), @@global.{variable}")
+        self._clock_offset_us = min(max(self._clock_offset_us, int(now) - time.time_ns() // 1000), int(now) - sent_us)
+        return int(now), Position.parse(text)
+
+    def now_us(self) -> int:
+        return time.time_ns() // 1000 + self._clock_offset_us
 
     def has_purged_after(self, position: Position) -> bool:
         """Return whether MySQL has transactions that are in no binlog, as after loading a dump that sets gtid_purged."""
@@ -151,17 +154,10 @@ class Source:
         found = self.rows(f"{_TABLES} WHERE {_naming(name)}")
         return _listing(found[0]) if found else None
 
-    def engine(self, name: Name) -> str:
-        """Return a table's current engine, or '' if the table is gone."""
-        return self._attribute(name, "engine")
-
     def next_id(self, name: Name) -> int:
         """Return a table's current AUTO_INCREMENT value, or 0."""
-        return int(self._attribute(name, "auto_increment") or 0)
-
-    def _attribute(self, name: Name, column: str) -> str:
-        found = self.rows(f"SELECT {column} FROM information_schema.tables WHERE {_naming(name)}")
-        return found[0][0] if found else ""
+        found = self.rows(f"SELECT auto_increment FROM information_schema.tables WHERE {_naming(name)}")
+        return int(found and found[0][0] or 0)
 
     def as_executed(self, text: str) -> str:
         """Remove the comments that FaunaDB would execute and the source does not."""
@@ -172,26 +168,61 @@ class Source:
 
     # ── snapshots ──
 
-    def begin_snapshot(self, *, keep_lock: bool) -> Position:
-        """Start a snapshot and return its position. With `keep_lock`, the source's writers wait until `unlock`.
+    def begin_snapshot(
+        self, tables: dict[Name, Listing], locked: Collection[Name] = (), *, may_skip_lock: bool = True
+    ) -> Position:
+        """Start a snapshot of these tables and return its position.
 
-        Only MariaDB tells the position without a lock, and it may count an XA COMMIT that the snapshot does not show."""
-        if self.is_mariadb and not keep_lock:
-            self._start_transaction()
-            status = self.pairs("SHOW STATUS LIKE 'Binlog_snapshot_%'")
-            place = f"{quote_plain(status['Binlog_snapshot_file'])}, {int(status['Binlog_snapshot_position'])}"
-            ((text,),) = self.link.raw_rows(f"SELECT BINLOG_GTID_POS({place})")
-            if text is not None and self.pairs("SHOW GLOBAL STATUS LIKE 'Com_xa_commit'")["Com_xa_commit"] == "0":
-                return Position.parse(text.decode())
-            self.end_snapshot()
-        silence_s = _KEPT_LOCK_SILENCE_MAX_S if keep_lock else _LOCK_SILENCE_MAX_S
+        If one of the `locked` tables has no transactions, the source's writers wait until `unlock`."""
+        kept = [name for name in locked if name in tables and tables[name].needs_lock]
+        if not kept and (position := self._begin_without_lock(may_skip_lock)) is not None:
+            return position
+        self.locks_taken += 1
+        silence_s = _KEPT_LOCK_SILENCE_MAX_S if kept else _LOCK_SILENCE_MAX_S
         self.link.run(f"SET net_write_timeout = {silence_s}, wait_timeout = {silence_s}")
-        self.link.run("FLUSH TABLES WITH READ LOCK")
+        try:
+            self.link.run("FLUSH TABLES WITH READ LOCK")
+        except Error as problem:
+            if problem.errno not in _DENIED:
+                raise
+            self.link.run(_PATIENT)
+            if kept:
+                raise CannotFollow(f"without FLUSH TABLES WITH READ LOCK, {listed(kept)} must be InnoDB or ignored") from None
+            return self._begin_with_table_locks([name for name in tables if tables[name].kind == "BASE TABLE"])
         self.is_locked = True
         self._start_transaction()
         position = self.position()
-        if not keep_lock:
+        if not kept:
             self.unlock()
+        return position
+
+    def _begin_without_lock(self, may_try: bool) -> Position | None:
+        """MariaDB's binlog files tell a snapshot's position, but may count an XA COMMIT that the snapshot does not show.
+
+        On MySQL, the position is certain if no commit was under way: a GTID is owned from before its commit until after it."""
+        for _ in range(self._has_binlog_files if self.is_mariadb else _LOCK_FREE_ATTEMPTS * may_try):
+            before = self.position()
+            self._start_transaction()
+            if self.is_mariadb:
+                status = self.pairs("SHOW STATUS LIKE 'Binlog_snapshot_%'")
+                place = f"{quote_plain(status['Binlog_snapshot_file'])}, {int(status['Binlog_snapshot_position'])}"
+                ((text,),) = self.link.raw_rows(f"SELECT BINLOG_GTID_POS({place})")
+                if text is not None and self.pairs("SHOW GLOBAL STATUS LIKE 'Com_xa_commit'")["Com_xa_commit"] == "0":
+                    return Position.parse(text.decode())
+            elif not self.value("SELECT @@global.gtid_owned") and self.position() == before:
+                return before
+            self.end_snapshot()
+        return None
+
+    def _begin_with_table_locks(self, names: list[Name]) -> Position:
+        """Hosted servers refuse the global lock. LOCK TABLES needs another connection, because a transaction would end it."""
+        with closing(ServerLink(self._address)) as locker:
+            locker.run(f"SET lock_wait_timeout = {_LOCK_WAIT_S}, wait_timeout = {_LOCK_SILENCE_MAX_S}")
+            if names:
+                locker.run("LOCK TABLES " + ", ".join([f"{quote_name(*name)} READ" for name in names]))
+            self._start_transaction()
+            position = self.position()
+            locker.run("UNLOCK TABLES")  # it fails if the source has released the locks meanwhile
         return position
 
     def _start_transaction(self) -> None:

@@ -19,18 +19,20 @@ from fauna.follow.source import shown
 from fauna.ledger.ledger import Ledger, Options
 from fauna.ledger.preflight import preflight
 from fauna.ledger.source import Source
-from fauna.ledger.state import STATE_TABLE, State, has_state, listed, load_state
+from fauna.ledger.state import listed
 from fauna.ledger.target import Target
 from fauna.link.address import Address
 from fauna.link.exceptions import Error
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
+from fauna.txn.history_gaps import STATE_TABLE, has_table
 
 log = logging.getLogger(__name__)
+_PRECISION_US: Final = 1_000_000
 _FOLLOWED: Final = re.compile(r"[ts]\d+|catalog_entries")
 
 
-def check(address: Address, options: Options) -> list[str]:
+def check(address: Address, options: Options, *, with_rows: bool = True) -> list[str]:
     """Run the preflight check and return its notes. Raise StartError with all problems if there are any."""
     try:
         with (
@@ -39,7 +41,9 @@ def check(address: Address, options: Options) -> list[str]:
             closing(Instance.open(empty)) as instance,
             closing(Target(instance)) as target,
         ):
-            problems, notes = preflight(source, target, State(ignored=options.ignored or ()), promotes=options.promote)
+            target.state.ignored = options.ignored or ()
+            target.shard.enforce_checks(False)
+            problems, notes = preflight(source, target, promotes=options.promote, with_rows=with_rows)
     except Error as problem:
         raise StartError(f"cannot follow {shown(address)}: {problem}") from None
     if problems:
@@ -54,19 +58,26 @@ def open_ledger(settings: Settings, address: Address, options: Options) -> Insta
             "a ledger (a copy that follows MariaDB or MySQL) has one shard and requires the hash chain",
             "remove the settings shards and chain",
         )
+    left_us = 0
     if not is_ledger(settings.data):
         if not holds_database(settings.data):
             must_be_free(settings.data)
-        elif not _is_restored_ledger(settings):
-            raise StartError(
-                f"'{settings.data}' holds a database that is not a ledger, or whose tables have changed since it was one",
-                "use a new or empty directory",
-            )
-        for note in check(address, options):
+        else:
+            with closing(Instance(open_directory(settings.data, settings.key), settings)) as restored:
+                left_us = _time_as_ledger(restored)
+            if not left_us:
+                problem = (
+                    f"'{settings.data}' holds a database that is not a ledger, or whose tables have changed since it was one"
+                )
+                raise StartError(problem, "use a new or empty directory")
+        for note in check(address, options, with_rows=False):
             log.warning("%s", note)
     instance = open_stopped(settings, shown(address))
     try:
-        instance.ledger = ledger = Ledger(instance, address, options)
+        target = Target(instance)
+        if left_us and left_us < target.shard.time_us - _PRECISION_US:  # the source's next commits get too late a time
+            _record_gap(target, left_us + 1)
+        instance.ledger = ledger = Ledger(target, address, options)
         ledger.start()
         instance.start_retention()
         instance.start_background()
@@ -76,22 +87,17 @@ def open_ledger(settings: Settings, address: Address, options: Options) -> Insta
     return instance
 
 
-def _is_restored_ledger(settings: Settings) -> bool:
-    with closing(Instance(open_directory(settings.data, settings.key), settings)) as instance:
-        return _ends_as_ledger(instance)
-
-
-def _ends_as_ledger(instance: Instance) -> bool:
-    """Return whether a database has the rows and definitions of a ledger's last commit."""
+def _time_as_ledger(instance: Instance) -> int:
+    """Return the time of a ledger's last commit if a database still has its rows and definitions, and otherwise 0."""
     shard = instance.storage.shards[0]
-    if instance.chain is None or len(instance.storage.shards) > 1 or not has_state(shard):
-        return False
+    if instance.chain is None or len(instance.storage.shards) > 1 or not has_table(shard, STATE_TABLE):
+        return 0
     audit = {table.physical for table in instance.storage.catalog.tables() if is_reserved(table.schema)}
     for height in range(shard.height, 0, -1):
         tables = {change.table for change, _ in shard.chain.changes_of(height) if not _is_local_entry(change)} - audit
         if STATE_TABLE in tables or any(map(_FOLLOWED.fullmatch, tables)):
-            return STATE_TABLE in tables
-    return False
+            return header.time_us if STATE_TABLE in tables and (header := shard.chain.header(height)) else 0
+    return 0
 
 
 def _is_local_entry(change: Change) -> bool:
@@ -115,16 +121,19 @@ def open_stopped(settings: Settings, source: str = "") -> Instance:
 
 
 def promote(settings: Settings) -> None:
-    """Permanently turn a ledger into an independent database. Raise StartError if its tables are not at one position."""
-    with closing(open_stopped(settings)) as instance:
-        state = load_state(instance.storage.shards[0])
-        if not state.is_at_one_position:
-            raise StartError(
-                f"the copy of {listed(state.stale) or 'the source'} is not complete", "run faunadb follow to resume it"
-            )
+    """Permanently turn a ledger into an independent database. Raise StartError if a table is not known to be the source's."""
+    with closing(open_stopped(settings)) as instance, closing(Target(instance)) as target:
+        state, advice = target.state, "if the source is lost, faunadb backup and faunadb restore give a database with these rows"
+        if state.stale or state.unverified or state.is_incomplete or state.horizon:
+            what = listed(state.stale | state.unverified) or "the source"
+            raise StartError(f"the copy of {what} is not complete", f"run faunadb follow to resume it; {advice}")
+        if state.uncomputed:
+            raise StartError(state.promotion_obstacle, advice)
         for caveat in state.caveats():
             log.warning("%s", caveat)
-        _end_gaps(instance)
+        start_us = target.dating.upcoming_us
+        target.release()
+        _record_gap(target, start_us)  # the source may have had further commits
         instance.promote_ledger()
 
 
@@ -132,15 +141,24 @@ def finish_restore(instance: Instance) -> list[str]:
     """Let the restored backup of a ledger have a history of its own; describe how it may differ from its source.
 
     Any other database stays as it is."""
-    if not _ends_as_ledger(instance):
+    if not _time_as_ledger(instance):
         return []
-    _end_gaps(instance)
-    return list(load_state(instance.storage.shards[0]).caveats())
-
-
-def _end_gaps(instance: Instance) -> None:
     with closing(Target(instance)) as target:
         if target.gaps.has_open:
-            target.gaps.record(target.writer, set(), target.now_us())
-            target.commit()
-            target.sync()
+            _end_gaps(target)
+        target.release()
+        return list(target.state.caveats())
+
+
+def _record_gap(target: Target, start_us: int) -> None:
+    """Put all tables into a gap that ends with this commit."""
+    tables = [table for table in target.catalog.tables() if not is_reserved(table.schema)]
+    target.gaps.record(target.writer, {table.id for table in tables}, start_us)
+    _end_gaps(target)
+
+
+def _end_gaps(target: Target) -> None:
+    target.gaps.record(target.writer, set(), 0)
+    target.state.save(target.writer)
+    target.commit()
+    target.sync()

@@ -9,14 +9,16 @@ from fnmatch import fnmatchcase
 from typing import Final
 
 from fauna.binlog.gtid import Position
+from fauna.binlog.row_writer import acting_keys
 from fauna.catalog.schema import Catalog, Table, is_reserved
-from fauna.shard.shard import Shard, Statements, locked
+from fauna.shard.chained import ChainedShard
+from fauna.shard.shard import Statements, locked
+from fauna.txn.history_gaps import STATE_TABLE, has_table
 
 Name = tuple[str, str]
 """A database and a table. An empty table name stands for the database's own definition, its views and its stored programs."""
-STATE_TABLE: Final = "ledger_state"
 _CREATE: Final = f"CREATE TABLE {STATE_TABLE} (id INTEGER PRIMARY KEY, document TEXT NOT NULL) STRICT"
-_POSITIONS: Final = ("position", "resume", "horizon", "previous", "compared_at")
+_POSITIONS: Final = ("position", "resume", "horizon", "previous")
 
 
 @dataclass(slots=True)
@@ -28,14 +30,11 @@ class State:
     horizon        the source's position after the last copy, until it is reached; that copy may already show DDL up to there
     previous       the position before `last`, the GTID and time of the last transaction, which identify the source
     copies_all     the binlog is of no use until everything has been copied
-    is_incomplete  some tables have been created and not filled yet
+    is_incomplete  the first copy has not ended
     stale          the objects that must be copied again
-    compared       the tables whose definitions matched the source's at `compared_at`, until that position is reached; DDL up to
-                   there may have hidden a difference
-    unverified     the tables with STORED values that the source has not logged, and that no copy has compared since; they are
-                   stale too only while they are being compared
-    unverified_since_us  by table id, the time of the first such value, until the table has been copied
-    uncomputed     by table, the STORED generated columns that are ordinary columns here; see `generated_columns`
+    unverified     the objects that are followed, but must be compared with the source's before they can be read
+    verified_us    all tables have been compared with the source's since this time
+    uncomputed     by table, the STORED generated columns that are ordinary columns here, and hold the source's values
     ignored        patterns for the `database.table` names that are not followed
     """
 
@@ -48,36 +47,29 @@ class State:
     is_incomplete: bool = False
     stale: frozenset[Name] = frozenset()
     ignored: tuple[str, ...] = ()
-    compared: frozenset[Name] = frozenset()
-    compared_at: Position | None = None
     unverified: frozenset[Name] = frozenset()
-    unverified_since_us: dict[int, int] = field(default_factory=dict)
+    verified_us: int = 0
     uncomputed: dict[Name, list[str]] = field(default_factory=dict)
-
-    @property
-    def is_at_one_position(self) -> bool:
-        """Whether no table is half copied or has missed a logged change that the others have."""
-        return not (self.stale or self.is_incomplete) and self.horizon is None
 
     @property
     def is_consistent(self) -> bool:
         """Whether all tables are known to be those of the source at `position`."""
-        return not (self.copies_all or self.stale) and self.horizon is None
-
-    @property
-    def doubtful(self) -> frozenset[Name]:
-        """The objects on which DDL may have another effect than on the source."""
-        return self.stale.union(self.compared, self.unverified, self.uncomputed)
+        return not (self.copies_all or self.stale or self.unverified) and self.horizon is None
 
     def caveats(self) -> Iterator[str]:
         """Describe how the tables may differ from the source's, for a database that does not go on following."""
         if not self.is_consistent:
-            tables = listed(self.stale) if self.stale and not self.copies_all else "the tables"
+            tables = "the tables" if self.copies_all else listed(self.stale | self.unverified) or "the tables"
             yield f"the ledger had not finished copying {tables}, so their rows may differ from the source's at that time"
-        if self.unverified:
-            yield f"the STORED generated values of {listed(self.unverified)} have not been compared with the source's"
         if self.uncomputed:
             yield f"the STORED generated columns of {listed(self.uncomputed)} are ordinary columns here; writes do not set them"
+
+    @property
+    def promotion_obstacle(self) -> str:
+        return bool(self.uncomputed) * (
+            "the ledger cannot be promoted, because FaunaDB cannot compute the source's values for the STORED columns of "
+            f"{listed(self.uncomputed)}; on the source, drop those columns, or make them ordinary columns that a trigger sets"
+        )
 
     def follows(self, name: Name) -> bool:
         return not is_reserved(name[0]) and not self._is_ignored(name)
@@ -89,18 +81,16 @@ class State:
     def _is_ignored(self, name: Name) -> bool:
         return any(fnmatchcase(".".join(name), pattern) for pattern in self.ignored)
 
-    def mark_stale(self, names: Iterable[Name], catalog: Catalog) -> None:
-        """Mark these objects, and all tables that foreign keys connect with them, since actions on those keys are not logged."""
+    def mark(self, names: Iterable[Name], catalog: Catalog, *, stale: bool) -> None:
+        """Mark objects as stale or unverified, with the tables that their foreign key actions reach, which are not logged."""
         pending, found = list(names), set[Name]()
         while pending:
-            name = pending.pop()
-            if name in found or not self.follows(name):
-                continue
-            found.add(name)
-            pending += [(child.schema, child.name) for child, _ in catalog.references_to(*name)]
-            if isinstance(table := catalog.relation(*name), Table):
-                pending += [(key.ref_schema, key.ref_table) for key in table.foreign_keys]
-        self.stale, self.unverified = self.stale | found, self.unverified - found
+            if (name := pending.pop()) not in found and self.follows(name):
+                found.add(name)
+                if isinstance(table := catalog.relation(*name), Table):
+                    pending += [(child.schema, child.name) for child, _ in acting_keys(catalog, table)]
+        self.stale |= found if stale else set()
+        self.unverified = (self.unverified | found) - self.stale
 
     def save(self, writer: Statements) -> None:
         writer.write("UPDATE ledger_state SET document = ?1 WHERE id = 1", (self.document(),))
@@ -109,19 +99,15 @@ class State:
         positions = {name: str(value) for name in _POSITIONS if (value := getattr(self, name)) is not None}
         others = {
             "last": self.last, "copies_all": self.copies_all, "is_incomplete": self.is_incomplete, "stale": sorted(self.stale),
-            "ignored": self.ignored, "compared": sorted(self.compared), "uncomputed": sorted(self.uncomputed.items()),
-            "unverified": sorted(self.unverified), "unverified_since_us": sorted(self.unverified_since_us.items()),
+            "ignored": self.ignored, "uncomputed": sorted(self.uncomputed.items()), "unverified": sorted(self.unverified),
+            "verified_us": self.verified_us,
         }  # fmt: skip
         return json.dumps(positions | {name: value for name, value in others.items() if value})
 
 
-def has_state(shard: Shard) -> bool:
-    return bool(list(shard.autocommit_query("SELECT 1 FROM sqlite_schema WHERE name = ?1", (STATE_TABLE,), inline=False)))
-
-
-def load_state(shard: Shard) -> State:
+def load_state(shard: ChainedShard) -> State:
     """Read the committed state, after creating it in a new database."""
-    if not has_state(shard):
+    if not has_table(shard, STATE_TABLE):
         branch, first = locked(shard), State(copies_all=True, is_incomplete=True)
         try:
             branch.statements.execute_ddl([(_CREATE, ()), ("INSERT INTO ledger_state VALUES (1, ?1)", (first.document(),))])
@@ -131,12 +117,10 @@ def load_state(shard: Shard) -> State:
     ((document,),) = shard.autocommit_query("SELECT document FROM ledger_state", (), inline=False)
     stored = json.loads(str(document))
     stored |= {name: Position.parse(stored[name]) for name in _POSITIONS if name in stored}
-    stored |= {name: frozenset(map(tuple, stored.get(name, ()))) for name in ("stale", "compared", "unverified")}
-    stored["unverified"] -= stored["stale"]
+    stored |= {name: frozenset(map(tuple, stored.get(name, ()))) for name in ("stale", "unverified")}
     stored["uncomputed"] = {tuple(name): columns for name, columns in stored.get("uncomputed", ())}
-    stored["unverified_since_us"] = dict(stored.get("unverified_since_us", ()))
     stored["ignored"] = tuple(stored.get("ignored", ()))
-    return State(**stored)
+    return State(**{name: value for name, value in stored.items() if name in State.__slots__})  # earlier releases had more
 
 
 def reserved_note(database: str) -> str:

@@ -1,76 +1,76 @@
-"""Application of row events to one table, with a comparison of every before-image."""
+"""Application of row events, with a comparison of every before-image."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
-from itertools import islice, repeat
-from typing import Final
+from itertools import batched
+from typing import Any, Final
 
 from fauna.binlog.events import Rows
+from fauna.binlog.row_writer import CHANGING_ACTIONS, RowForm, RowWriter, acting_keys, is_stored
 from fauna.binlog.rows import RowDecoder
-from fauna.binlog.table_map import TableMap
-from fauna.catalog.schema import Catalog, Column, ForeignKey, Sequence, Table
+from fauna.binlog.table_map import TableMap, read_columns
+from fauna.bounded_cache import BoundedCache
+from fauna.catalog import schema
+from fauna.catalog.charsets import COLLATIONS_BY_ID
+from fauna.catalog.schema import ForeignKey, Table
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.ledger.errors import Mismatch, OtherGeneratedValue
-from fauna.ledger.generated_columns import stored_generated
-from fauna.ledger.unlogged_effects import (
-    acting_keys,
-    depends_on_order,
-    lacks_parent_index,
-    may_follow_action,
-    may_have_several_parents,
-)
+from fauna.ledger.state import Name
+from fauna.ledger.target import Target
 from fauna.shard.engine_errors import NotNullViolation, RaisedByTrigger, UniqueViolation
-from fauna.shard.shard import Statements, Written
+from fauna.shard.shard import Statements
 from fauna.sqltypes import CHARS, INT64_MAX, Row, Stored
 
 _BULK_ROWS_MIN: Final = 16
-VIOLATIONS: Final = {
-    UniqueViolation: "a unique key",
-    NotNullViolation: "NOT NULL",
-    RaisedByTrigger: "a foreign key or the partition bounds",
-}
+_TABLES_CACHED: Final = 1024
+_STRICTER_HERE: Final = ("big5_chinese", "gb2312_chinese")  # in these, the source takes more characters for equal
+VIOLATIONS: Final = {UniqueViolation: "a unique key", NotNullViolation: "NOT NULL", RaisedByTrigger: "the partition bounds"}
 
 
-def source_columns(table: Table) -> list[Column]:
-    """Return the columns that a copy reads. The ledger computes the generated ones among them too, and compares the values."""
-    return [column for column in table.columns if not column.generated or column.stored]
+class TableForm(RowForm):
+    """The stored columns of a table. Those that the source generates are *derived*, and come last.
 
+    A before-image does not identify a row by them, because MariaDB may compute them again for it.
 
-def _are_equal(numbered: list[tuple[int, Column]]) -> str:
-    """Return the condition that columns hold exactly the parameters with their numbers. It uses no index."""
-    held = [f"+{each.physical}" + (" COLLATE BINARY" if each.sql_type.kind in CHARS else "") for _, each in numbered]
-    return f"+(({', '.join(held)}) IS ({', '.join([f'?{number}' for number, _ in numbered])}))"
+    uncomputed  the names of the derived columns that are ordinary ones here
+    """
 
+    def __init__(self, table: Table, uncomputed: Collection[str] = ()) -> None:
+        stored = [each for each in table.declared_columns if is_stored(each)]
+        self.derived = [each for each in stored if each.generated or each.name in uncomputed]
+        self.given = [each for each in stored if each not in self.derived]
+        super().__init__(table, self.given + self.derived, computed=0 if uncomputed else len(self.derived))
+        self.name = table.schema, table.name
+        keys = [self.places([part.column for part in index.parts]) for index in table.indexes if index.unique]
+        self.key = next((key for key in keys if key and not any(self.columns[at].nullable for at in key)), [])
+        self.auto_place = next((place for place, column in enumerate(self.given) if column.auto_increment), None)
+        names = self.names[: self.writable]
+        values = f"({', '.join(names)}) VALUES ({', '.join(['?'] * len(names))})" if names else "DEFAULT VALUES"
+        self.insert = f"INSERT INTO {table.physical} {values}{self.returning}"
+        # The first comparisons use an index. The others keep apart what a collation calls equal.
+        indexed = {
+            part.column.lower() for key in ([table.primary_key] if table.primary_key else table.indexes) for part in key.parts
+        }
+        terms = [f"{each.physical} IS ?{n}" for n, each in enumerate(self.given, 1) if each.name.lower() in indexed]
+        held = ", ".join([f"+{each.physical}{' COLLATE BINARY' * (each.sql_type.kind in CHARS)}" for each in self.given])
+        wanted = ", ".join([f"?{n + 1}" for n in range(len(self.given))])
+        self.find = (
+            f"{self.query} WHERE {' AND '.join([*terms, f'+(({held or 1}) IS ({wanted or 1}))'])} LIMIT {1 + bool(uncomputed)}"
+        )
 
-def _returning(columns: list[Column], first: int) -> str:
-    """Return the clause that compares the generated ones of these columns, whose parameters start at `first`; '' if none is."""
-    numbered = [(number, each) for number, each in enumerate(columns, first) if each.generated]
-    return f" RETURNING {_are_equal(numbered)}" if numbered else ""
+    def must_agree(self, computed: Sequence[Row], row: Row) -> None:
+        """Compare the values that a write has computed with a logged row's, if it has them."""
+        if self.writable < len(row) and tuple(computed[0]) != row[self.writable :]:
+            raise OtherGeneratedValue(self.name)
 
-
-def _must_agree(table: Table, written: Written) -> None:
-    if not all(is_equal for (is_equal,) in written.rows):
-        raise OtherGeneratedValue((table.schema, table.name))
-
-
-class Inserter:
-    """The writer of new rows, which have the values of `columns`. It compares those of generated columns."""
-
-    def __init__(self, table: Table, columns: list[Column]) -> None:
-        written = {column.physical: f"?{number}" for number, column in enumerate(columns, 1) if not column.generated}
-        self._table, self._compares = table, len(written) < len(columns)
-        values = f"({', '.join(written)}) VALUES ({', '.join(written.values())})" if written else "DEFAULT VALUES"
-        self._sql = f"INSERT INTO {table.physical} {values}{_returning(columns, 1)}"
-        self.auto_place = next((place for place, column in enumerate(columns) if column.auto_increment), None)
-
-    def insert(self, writer: Statements, rows: list[Row]) -> None:
-        if len(rows) >= _BULK_ROWS_MIN and not self._compares:
-            writer.write_many(self._sql, rows)
+    def insert_all(self, writer: Statements, rows: list[Row]) -> None:
+        if len(rows) >= _BULK_ROWS_MIN and not self.returning:
+            writer.write_many(self.insert, rows)
         else:
             for row in rows:
-                _must_agree(self._table, writer.write(self._sql, row))
+                self.must_agree(writer.write(self.insert, row[: self.writable]).rows, row)
         self.advance_counter(writer, rows)
 
     def advance_counter(self, writer: Statements, rows: Iterable[Row]) -> None:
@@ -78,175 +78,135 @@ class Inserter:
         if self.auto_place is not None:
             values = [row[self.auto_place] or 0 for row in rows]
             highest = max([INT64_MAX if isinstance(value, bytes) else int(value) for value in values], default=0)
-            raise_counter(writer, self._table.id, highest + 1)
+            raise_counter(writer, self.table.id, highest + 1)
 
 
 def raise_counter(writer: Statements, table_id: int, next_id: int) -> None:
     writer.write("UPDATE auto_increment SET next = ?1 WHERE table_id = ?2 AND next < ?1", (min(next_id, INT64_MAX), table_id))
 
 
-class TableWriter:
-    """The writer of one table's row events. Its statements match only a row that equals the before-image exactly.
+class Images:
+    """The decoder of a table's row events. Its creation raises LayoutMismatch.
 
-    The columns that the source generates are *derived*. A before-image does not identify a row by them, because MariaDB may
-    compute them again for it.
+    other_collations  the columns in which the source may take other values for equal than FaunaDB
+    """
 
-    uncomputed       the names of the derived columns that are ordinary ones here
-    switches_checks  tells whether a trigger or a function may change foreign_key_checks"""
-
-    def __init__(
-        self, catalog: Catalog, table: Table, logged: TableMap, uncomputed: Collection[str], switches_checks: Callable[[], bool]
-    ) -> None:
-        self._switches_checks = switches_checks
-        self.relation = table
-        self.catalog = catalog
-        declared = table.declared_columns
-        self._derived = derived = stored_generated(table) or [each for each in declared if each.name in uncomputed]
-        self._derived_bits = sum([1 << place for place, each in enumerate(declared) if each in derived])
-        self._is_uncomputed = bool(uncomputed)
-        given = [each for each in declared if not each.generated and each not in derived]
-        self._decoder = RowDecoder(logged, [replace(each, generated="?") if each in derived else each for each in declared])
-        self._derived_decoder = RowDecoder(logged, None, [each if each in derived else None for each in declared])
-        self._inserter, self._plain_inserter = Inserter(table, [*given, *derived]), Inserter(table, given)
-        self._names = [column.physical for column in given]
-        self._places = {column.name.lower(): place for place, column in enumerate(given)}
-        self._is_order_dependent = {each: depends_on_order(catalog, table, each) for each in ("DELETE", "UPDATE")}
-        self._where = _exact_row(table, given, any_of_equal=not uncomputed)
-
-    def apply(self, writer: Statements, event: Rows, *, may_be_reordered: bool) -> None:
-        """Apply an event, or raise Mismatch after applying a part of it.
-
-        may_be_reordered  the source may have run it before an event of another table that it has logged earlier"""
-        images = self._decoder.images(event)
-        keys = acting_keys(self.catalog, self.relation, event.operation) if event.operation != "INSERT" else []
-        shared = [key for key in keys if event.cascades and may_have_several_parents(self.relation, key)]
-        try:
-            if event.operation == "INSERT":
-                self._insert(writer, images, self._derived_values(event))
-            elif event.operation == "DELETE":
-                for before in images:
-                    self._delete(writer, before, may_be_reordered)
-                    self._check_actions(writer, keys, shared, before, None)
-            else:
-                derived = islice(self._derived_values(event) or repeat(()), 1, None, 2)
-                for before, after in zip(images, images, strict=True):
-                    self._update(writer, before, after, next(derived))
-                    self._check_actions(writer, keys, shared, before, after)
-        except (UniqueViolation, NotNullViolation, RaisedByTrigger) as problem:
-            raise Mismatch(f"a logged {event.operation} violates {VIOLATIONS[type(problem)]}") from None
-
-    def _derived_values(self, event: Rows) -> Iterator[Row] | None:
-        """Return the derived values of each image, or None if there are none or the source has omitted them."""
-        if not self._derived:
-            return None
-        if not self.lacks_derived(event):
-            return self._derived_decoder.images(event)
-        if self._is_uncomputed:
-            raise Mismatch(f"a logged {event.operation} lacks the values of its STORED generated columns")
-        return None
+    def __init__(self, form: TableForm, logged: TableMap) -> None:
+        declared = form.table.declared_columns
+        self._given = RowDecoder(logged, [replace(each, generated="?") if each in form.derived else each for each in declared])
+        self._derived = RowDecoder(logged, None, [each if each in form.derived else None for each in declared])
+        self._derived_bits = sum([1 << place for place, each in enumerate(declared) if each in form.derived])
+        self.other_collations = {
+            column.name.lower()
+            for column, each in zip(declared, read_columns(logged), strict=False) if column.sql_type.kind in CHARS
+            if each.collation_id not in COLLATIONS_BY_ID or column.sql_type.collation.startswith(_STRICTER_HERE)
+        }  # fmt: skip
 
     def lacks_derived(self, event: Rows) -> bool:
         """Tell whether an event omits derived values, as MariaDB 11.8 does from a statement's first changed row on."""
-        return event.operation != "DELETE" and any(self._derived_bits & ~present for present in event.present)
+        return any(self._derived_bits & ~present for present in event.present)
 
-    def _insert(self, writer: Statements, rows: Iterator[Row], derived: Iterator[Row] | None) -> None:
-        if derived is None:
-            self._plain_inserter.insert(writer, list(rows))
-        else:
-            self._inserter.insert(writer, [row + values for row, values in zip(rows, derived, strict=True)])
+    def of(self, event: Rows) -> Iterable[Row]:
+        if not self._derived_bits or self.lacks_derived(event):
+            return self._given.images(event)
+        return (given + derived for given, derived in zip(self._given.images(event), self._derived.images(event), strict=True))
 
-    def _check_actions(
-        self, writer: Statements, keys: list[ForeignKey], shared: list[ForeignKey], before: Row, after: Row | None
+
+class TableWriter(RowWriter[TableForm]):
+    """The writer of row events, for one catalog.
+
+    doubt            is told of a table that may have changed in another way on the source, and why
+    switches_checks  tells whether a trigger or a function may change foreign_key_checks
+    unchecked        the tables that have got rows without foreign key checks since their last comparison
+    """
+
+    def __init__(
+        self, target: Target, doubt: Callable[[set[Name], str], None], switches_checks: Callable[[], bool], unchecked: set[Name]
     ) -> None:
-        """Raise Mismatch if the foreign key actions of a changed row may have had another effect on the source."""
-        for key in keys:
-            places = [self._places[name.lower()] for name in key.ref_columns if name.lower() in self._places]
-            if after is not None and all(before[place] == after[place] for place in places):
-                continue
-            if self._switches_checks():
-                raise Mismatch("a trigger or a function may have switched a foreign key action off or on")
-            if self._is_order_dependent["DELETE" if after is None else "UPDATE"]:
-                raise Mismatch("foreign keys that share a column have actions whose result depends on their order")
-            if key in shared and lacks_parent_index(self.relation, key):
-                raise Mismatch(f"the foreign key {key.name} refers to columns without an index")
-            if key in shared and places:
-                equal = " AND ".join([f"{self._names[place]} = ?{number}" for number, place in enumerate(places, 1)])
-                sql, values = f"SELECT 1 FROM {self.relation.physical} WHERE {equal} LIMIT 1", [before[place] for place in places]
-                if list(writer.lookup(sql, tuple(values))):
-                    raise Mismatch(f"the rows of the foreign key {key.name} have several parents")
+        self.catalog, self._target = target.catalog, target
+        self._doubt, self._switches_checks, self._unchecked = doubt, switches_checks, unchecked
+        self._forms: dict[int, TableForm] = {}  # like the next, bounded by the catalog
+        self._keys: dict[int, list[tuple[Table, ForeignKey]]] = {}
+        self._images: BoundedCache[TableMap, Images] = BoundedCache(_TABLES_CACHED)
+        self._other_collations: set[str] = set()  # of the table of the event that is being applied
 
-    def _delete(self, writer: Statements, before: Row, may_be_reordered: bool) -> None:
-        """Delete a row. MySQL can log it after its parent, whose foreign key action has then removed or changed it here."""
-        table = self.relation
+    def read(self, sql: str, *params: Any) -> Sequence[Any]:
+        return list(self._target.writer.lookup(sql, params))
+
+    def write(self, sql: str, *params: Any) -> Sequence[Any]:
+        return self._target.writer.write(sql, params).rows
+
+    def form_of(self, table: Table) -> TableForm | None:
+        if table.id not in self._forms:
+            self._forms[table.id] = TableForm(table, self._target.state.uncomputed.get((table.schema, table.name), ()))
+        return None if self._forms[table.id].name in self._target.state.stale else self._forms[table.id]
+
+    def keys_to(self, table: Table) -> Sequence[tuple[Table, ForeignKey]]:
+        """Only InnoDB runs actions, and not for a partitioned table."""
+        if table.id not in self._keys:
+            has_keys = table.engine.lower() == "innodb" and table.partitioning is None and not table.shard_key
+            self._keys[table.id] = acting_keys(self.catalog, table) if has_keys else []
+        return self._keys[table.id]
+
+    def note_action(self, parent: Table, child: Table, key: ForeignKey, *, deletes: bool, is_known: bool) -> None:
+        """Doubt an action that may miss rows, or reach one that another session wrote between the action and its commit."""
+        name, named = (child.schema, child.name), {each.lower() for each in key.ref_columns}
+        is_unique = any({part.column.lower() for part in each.parts} <= named for each in parent.indexes if each.unique)
+        if not (is_known and is_unique) or name in self._unchecked or named & self._other_collations or self._switches_checks():
+            self._doubt({name}, f"the action of the foreign key {key.name} may have changed other rows on the source")
+
+    def apply(self, table: Table, event: Rows, *, may_be_reordered: bool) -> bool:
+        """Apply an event, or raise Mismatch after applying a part of it. Return whether it lacks generated values.
+
+        may_be_reordered  the source may have run it before an event of another table that it has logged earlier"""
+        form = self.form_of(table)
+        assert form is not None
+        images = self._images.get(event.table) or self._images.put(event.table, Images(form, event.table))
+        self._other_collations = images.other_collations
+        lacks_values = event.operation != "DELETE" and images.lacks_derived(event)
+        if lacks_values and not form.returning:
+            raise Mismatch(f"a logged {event.operation} lacks the values of its STORED generated columns")
+        if not event.foreign_key_checks and event.operation != "DELETE":
+            self._unchecked.add(form.name)
+            if event.table.is_mariadb and not event.unique_checks and not self.read(f"{form.query} LIMIT 1"):
+                self._doubt({form.name}, "MariaDB undoes a failed load into an empty table, but logs its rows")
         try:
-            self._change(writer, f"DELETE FROM {table.physical}", before)
-        except Mismatch:
-            places = self._key_places()
-            if not (may_be_reordered and places and may_follow_action(self.catalog, table)):
-                raise
-            key = {self._names[place]: before[place] for place in places}
-            writer.write(
-                f"DELETE FROM {table.physical} WHERE {' AND '.join([f'{name} = ?' for name in key])}", tuple(key.values())
-            )
+            if event.operation == "INSERT":
+                form.insert_all(self._target.writer, list(images.of(event)))
+            else:
+                for before, *after in batched(images.of(event), len(event.present), strict=True):
+                    self._change(form, before, after[0] if after else None, event, may_be_reordered)
+        except (UniqueViolation, NotNullViolation, RaisedByTrigger) as problem:
+            raise Mismatch(f"a logged {event.operation} violates {VIOLATIONS[type(problem)]}") from None
+        return lacks_values
 
-    def _key_places(self) -> list[int]:
-        """Return the places of the columns of a unique key without NULLs, or [] if there is none."""
-        for index in [each for each in self.relation.indexes if each.unique]:
-            names = [part.column.lower() for part in index.parts]
-            if all(name in self._places and not self.relation.by_name[name].nullable for name in names):
-                return [self._places[name] for name in names]
-        return []
-
-    def _update(self, writer: Statements, before: Row, after: Row, derived: Row) -> None:
-        if not after:  # the table has only generated columns
-            return
-        changed = [place for place, value in enumerate(after) if value != before[place]] or [0]
-        names, returning = [self._names[place] for place in changed], ""
-        if self._is_uncomputed:
-            names += [column.physical for column in self._derived]
-        elif derived:
-            returning = _returning(self._derived, len(before) + len(changed) + 1)
-        assigned = ", ".join([f"{name} = ?{number}" for number, name in enumerate(names, len(before) + 1)])
-        params = (*before, *[after[place] for place in changed], *derived)
-        self._change(writer, f"UPDATE {self.relation.physical} SET {assigned}", params, returning)
-        if self._inserter.auto_place in changed:
-            self._inserter.advance_counter(writer, [after])
-
-    def _change(self, writer: Statements, head: str, params: Row, returning: str = "") -> None:
-        written = writer.write(f"{head} WHERE {self._where}{returning}", params)
-        if written.changes != 1:
+    def _change(self, form: TableForm, before: Row, after: Row | None, event: Rows, may_be_reordered: bool) -> None:
+        found = self.read(form.find, *before[: len(form.given)])
+        is_child = may_be_reordered and any(key.on_delete in CHANGING_ACTIONS for key in form.table.foreign_keys)
+        if not found and after is None and is_child and form.key:  # MySQL can log a child's deletion after its parent's
+            condition = " AND ".join([f"{form.names[at]} = ?" for at in form.key])
+            found = self.read(f"{form.query} WHERE {condition}", *form.key_in(before))
+        elif len(found) != 1:
             raise Mismatch("a row that the source changed is missing or has other values")
-        _must_agree(self.relation, written)
+        for held in found:
+            computed = self.put(form, held, after)
+            if after is not None:
+                form.must_agree(computed, after)
+                if form.auto_place is not None and after[form.auto_place] != before[form.auto_place]:
+                    form.advance_counter(self._target.writer, [after])
+            if event.cascades:
+                self.cascade(form, held[:-1], after and (*after[: form.writable], *(computed[0] if form.returning else ())))
+            elif self.keys_to(form.table) and self._switches_checks():
+                self._doubt({form.name}, "a trigger or a function may have switched foreign key checks on")
 
 
-def _exact_row(table: Table, columns: list[Column], *, any_of_equal: bool) -> str:
-    """Return the condition for the row with the values ?1, ?2 …. Only key columns are compared in a way that uses an index.
-
-    If several rows have them, it matches one if `any_of_equal`, and otherwise none."""
-    chosen = "rowid" if any_of_equal else "iif(count(*) = 1, rowid, NULL)"
-    if not columns:  # all rows are equal
-        return f"rowid = (SELECT {chosen} FROM {table.physical} LIMIT 1)"
-    keys = [table.primary_key] if table.primary_key else table.indexes
-    indexed = {part.column.lower() for key in keys for part in key.parts}
-    terms = [f"{each.physical} IS ?{number}" for number, each in enumerate(columns, 1) if each.name.lower() in indexed]
-    condition = " AND ".join([*terms, _are_equal(list(enumerate(columns, 1)))])
-    return condition if table.primary_key else f"rowid = (SELECT {chosen} FROM {table.physical} WHERE {condition} LIMIT 1)"
+def apply_to_sequence(writer: Statements, ours: schema.Sequence, event: Rows) -> None:
+    """Apply the event of a sequence, which MariaDB logs as a table of one row whenever it reserves values."""
+    for row in RowDecoder(event.table, SEQUENCE_COLUMNS).images(event):
+        if (row[1], row[2], row[4], bool(row[6])) != (ours.minimum, ours.maximum, ours.increment, ours.cycle):
+            raise Mismatch("an INSERT has changed the sequence's definition")
+        set_sequence(writer, ours, row[0], row[-1])
 
 
-class SequenceWriter:
-    """The writer of a sequence, which MariaDB logs as a table of one row whenever it reserves values."""
-
-    def __init__(self, sequence: Sequence, logged: TableMap) -> None:
-        self.relation = sequence
-        self._decoder = RowDecoder(logged, SEQUENCE_COLUMNS)
-
-    def apply(self, writer: Statements, event: Rows, *, may_be_reordered: bool) -> None:
-        ours = self.relation
-        for row in self._decoder.images(event):
-            if (row[1], row[2], row[4], bool(row[6])) != (ours.minimum, ours.maximum, ours.increment, ours.cycle):
-                raise Mismatch("an INSERT has changed the sequence's definition")
-            set_sequence(writer, self.relation, row[0], row[-1])
-
-
-def set_sequence(writer: Statements, sequence: Sequence, following: Stored, cycles: Stored) -> None:
+def set_sequence(writer: Statements, sequence: schema.Sequence, following: Stored, cycles: Stored) -> None:
     writer.write(f"UPDATE {sequence.physical} SET next = ?1, cycles = ?2", (following, cycles))

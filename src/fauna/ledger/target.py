@@ -6,11 +6,13 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Final
 
-from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.lineage import lineage
+from fauna.catalog.schema import Catalog, Table, is_reserved
 from fauna.catalog.sqlite.violations import explain_violation
 from fauna.ddl.plan_ddl import plan_ddl
 from fauna.errors import SqlError
-from fauna.ledger.state import Name, State
+from fauna.ledger.dating import Dating
+from fauna.ledger.state import Name, load_state
 from fauna.link.exceptions import from_sql_error
 from fauna.parser import ast, parse
 from fauna.plan.context import StatementContext, this_thread
@@ -22,10 +24,9 @@ from fauna.session.session import Session
 from fauna.shard.shard import ExclusiveTransaction, Statements, locked, waited
 from fauna.sqltypes import Ticket
 from fauna.txn.gap_recorder import GapRecorder
-from fauna.txn.history_gaps import Gaps
+from fauna.txn.history_gaps import FIRST_COPY_US
 
 _CONNECTION_ID: Final = (1 << 31) - 1
-_LOCK_WAIT_S: Final = 5.0
 _DEFAULTS: Final[dict[str, str | float]] = {
     "sql_mode": "ALLOW_INVALID_DATES", "time_zone": "+00:00", "collation_connection": "utf8mb4_general_ci",
     "foreign_key_checks": "OFF", "character_set_client": "utf8mb4", "timestamp": 0.0,
@@ -43,19 +44,28 @@ def _as_link_errors() -> Iterator[None]:
 class Target:
     """The writer: a session for DDL, whose errors are those of a link, and one transaction at a time for rows.
 
-    Rows are written below the SQL layer, so triggers do not fire. `context.foreign_key_checks` switches foreign keys.
+    Rows are written below the SQL layer, so neither triggers nor foreign keys act. Each commit stores `state`, and puts the
+    tables that it doubts into a gap.
     """
 
     def __init__(self, instance: Instance) -> None:
         self.instance = instance
         self.shard = instance.storage.shards[0]
-        self.context = StatementContext(strict=False, foreign_key_checks=False)
+        self._context = StatementContext(strict=False, foreign_key_checks=False)
         self._session = Session(instance, ClientInfo(_CONNECTION_ID, "root", "localhost", None, applies_binlog=True))
         instance.sessions.closed(self._session)  # KILL must not reach it
         self.granted: dict[tuple[str, str], list[str]] = {}  # the GRANT statements that each stand-in has received
         self._branch: ExclusiveTransaction | None = None
         self._unsynced: Ticket | None = None
-        self.gaps = GapRecorder(self.shard, Gaps() if instance.past is None else instance.past.gaps)
+        self.dating, self.state = Dating(instance), load_state(self.shard)
+        self.gaps = GapRecorder(self.shard, self.dating.past.gaps)
+        self.gaps.create_table()
+        self.dating.past.gaps.load(self.shard)
+        self.verified_us: dict[Name, int] = {}  # the times of comparisons since `State.verified_us`
+        self._settled = False, -1
+        self._lineages: dict[int, int] = {}  # of the ids that unverified tables have had
+        self._backdated: set[Name] = set()
+        self._settle()
         self.use("")
 
     @property
@@ -72,22 +82,42 @@ class Target:
     def writer(self) -> Statements:
         """The statements of the open transaction, which begins on first use."""
         if self._branch is None:
-            this_thread.context = self.context
+            this_thread.context = self._context
             self._branch = locked(self.shard, is_durable=False)
         return self._branch.statements
 
-    def save(
-        self, state: State, writer: Statements, catalog: Catalog, *, unfilled: Iterable[Name] = (), since_us: int = 0
-    ) -> None:
-        """Store the state, and put the tables that may differ from the source's into a gap.
-
-        unfilled  new tables whose rows follow in the next commit
-        since_us  the start of new gaps, if it is before now"""
+    def save(self, writer: Statements, catalog: Catalog) -> None:
+        state = self.state
         state.save(writer)
-        relations = [catalog.relation(*name) for name in (*(state.stale - state.unverified), *unfilled)]
-        if relations or self.gaps.has_open:
-            table_ids = {each.id for each in relations if isinstance(each, Table)}
-            self.gaps.record(writer, table_ids, since_us or self.now_us())
+        doubted = catalog.tables() if state.copies_all else [catalog.relation(*name) for name in state.stale | state.unverified]
+        tables = {
+            each.id: (each.schema, each.name) for each in doubted if isinstance(each, Table) and not is_reserved(each.schema)
+        }
+        # A rebuilt table has another id. The gap of its earlier one stays open for the same verdict.
+        lineages = {each.id: lineage(each) for name in state.unverified if isinstance(each := catalog.relation(*name), Table)}
+        self._lineages = {key: each for key, each in self._lineages.items() if each in lineages.values()} | lineages
+        if tables or self.gaps.has_open:
+            self.gaps.record(
+                writer, tables.keys() | self._lineages, FIRST_COPY_US if state.is_incomplete else self.dating.upcoming_us
+            )
+        for table_id, name in tables.items():
+            if name in self._backdated and (since_us := self.verified_us.get(name, state.verified_us)):
+                self.gaps.extend(writer, table_id, since_us + 1)
+        self._backdated = set()
+
+    def confirm(self, table: Table, time_us: int) -> None:
+        """Note that a table equals the source's at this time, and erase its open gap."""
+        self.verified_us[name := (table.schema, table.name)] = time_us
+        if name in self.state.unverified:
+            self.state.unverified -= {name}
+            for table_id in {table.id, *[key for key, each in self._lineages.items() if each == lineage(table)]}:
+                self.gaps.erase(self.writer, table_id)
+
+    def mark_differing(self, names: Iterable[Name]) -> None:
+        """Make tables stale for a difference that may have existed since their last comparison."""
+        doubted = self.state.stale | self.state.unverified
+        self.state.mark(names, self.catalog, stale=True)
+        self._backdated |= self.state.stale - doubted
 
     def explained(self, problem: Exception) -> str:
         """Describe a failed write. The engine's own message names physical objects."""
@@ -96,12 +126,8 @@ class Target:
             return "none of the table's partitions accepts a row here; add a MAXVALUE partition or remove the row on the source"
         return str(problem)
 
-    def now_us(self) -> int:
-        """Return a time after all commits and historical reads so far."""
-        return self.instance.storage.clock.next_us()
-
-    def commit_state(self, state: State, since_us: int = 0) -> None:
-        self.save(state, self.writer, self.catalog, since_us=since_us)
+    def commit_state(self) -> None:
+        self.save(self.writer, self.catalog)
         self.commit()
 
     def commit(self) -> None:
@@ -109,33 +135,26 @@ class Target:
         if self._branch is not None:
             self._unsynced = waited(self._branch.commit)
             self._branch = None
-            self.gaps.settle()
+            self._settle()
 
     def rollback(self) -> None:
         branch, self._branch = self._branch, None
         if branch is not None:
             branch.rollback()
-            self.gaps.settle()
+            self._settle()
 
     def sync(self) -> None:
         ticket, self._unsynced = self._unsynced, None
         if ticket is not None:
             ticket.wait()
 
-    def enforce_checks(self, enforced: bool) -> None:
-        """Switch CHECK constraints for all writes. The source has decided which rows are valid."""
-        self.rollback()
-        self.shard.enforce_checks(enforced)
-
-    def block_readers(self, names: Iterable[Name]) -> None:
-        """Make statements on these tables wait until `admit_readers`."""
-        locks, wanted = self.instance.table_locks, dict.fromkeys(names, True)
-        while wait := locks.request(_CONNECTION_ID, wanted, _LOCK_WAIT_S, locking=True):
-            wait.wait()
-        locks.grant(_CONNECTION_ID)
-
-    def admit_readers(self) -> None:
-        self.instance.table_locks.forget(_CONNECTION_ID)
+    def _settle(self) -> None:
+        """Let readers see the committed gaps."""
+        if self.gaps.settle():
+            self.instance.storage.growth.happened()
+        if self._settled != (settled := (self.gaps.has_open, self.catalog.version)):
+            self._settled = settled
+            self.instance.table_locks.restrict_reads(settled[0] or any(each.time_zone for each in self.catalog.tables()))
 
     # ── definitions ──
 
@@ -154,9 +173,9 @@ class Target:
             return parse(text, self._session.current_scope().flags, markers=False)
 
     def run(self, text: str) -> None:
-        self.define(text, self.parse(text))
+        self.define(text, self.parse(text), self.save)
 
-    def define(self, text: str, statement: ast.Statement, also: Callable[[Statements, Catalog], None] | None = None) -> None:
+    def define(self, text: str, statement: ast.Statement, also: Callable[[Statements, Catalog], None]) -> None:
         """Run and commit DDL. `also` is called in its transaction with the new catalog."""
         assert self._branch is None
         session = self._session
@@ -166,7 +185,7 @@ class Target:
             try:
                 session.run_prepared(PreparedStatement(0, text, statement, 0), (), inline=False)
             finally:
-                self.gaps.settle()
+                self._settle()
 
         with _as_link_errors():
             waited(attempt)
@@ -177,6 +196,11 @@ class Target:
         self._session.new_context(storing=True)
         with _as_link_errors():
             return plan_ddl(statement, catalog, ddl_context(self._session)).catalog
+
+    def release(self) -> None:
+        """Let the database date its own commits, and be read without a ledger's restrictions."""
+        self.dating.close()
+        self.instance.table_locks.restrict_reads(False)
 
     def close(self) -> None:
         self.rollback()

@@ -109,7 +109,7 @@ def _query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | Non
     sort = plan.short_sort if inline else None
     statement = plan.statement if sort is None else sort.statement
     if plan.past:
-        system_time.warn_of_gaps(session)
+        system_time.check_gaps(session)
         return _past_query(session, plan, statement, args, sort)
     transactions = session.transactions
     transaction = transactions.for_locking() if plan.locking else transactions.for_reading(tables=bool(plan.tables))

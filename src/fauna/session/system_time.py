@@ -175,12 +175,16 @@ def _ranges(
     return tuple(found)
 
 
-def warn_of_gaps(session: State) -> None:
-    """Add warning 1525 if one of the `Statement.past_ranges` overlaps a gap. A cluster's version tables do so themselves."""
+def check_gaps(session: State) -> None:
+    """Raise error 1525 if one of the `Statement.past_ranges` overlaps a ledger's gap, and warn of any other.
+
+    ALL stands for the versions that are known, so it only warns. A cluster's version tables warn themselves."""
     past = session.instance.past
     for table, from_us, until_us in session.statement.past_ranges:
         assert past is not None
         if (gap := past.gaps.first(table, from_us, until_us)) is not None:
+            if past.gaps.are_of_ledger and from_us:
+                raise error("IN_HISTORY_GAP", f"{gap}; choose a range outside it")
             gap.warn()
 
 

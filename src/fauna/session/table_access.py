@@ -8,7 +8,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from fauna.access.privileges import RequiredPrivilege
-from fauna.errors import SqlError, error
+from fauna.catalog.schema import Table
+from fauna.catalog.sqlite.row_versions import CURRENT
+from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
 from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session.instance.table_locks import EVERYTHING, NO_TABLE, Accesses, TableKey
@@ -57,7 +59,24 @@ def check_plan(session: State, requirements: RequiredPrivileges, *, writes: bool
     for key in session.table_locks.reserved_by(session.client.connection_id) if session.transactions.within else ():
         if key in wanted:  # a function of CREATE TABLE … SELECT must not see the half-filled table
             raise error("NO_SUCH_TABLE", *key)
+    if session.instance.is_ledger:
+        _check_ledger_read(session, requirements, wanted)
     _check(session, wanted)
+
+
+def _check_ledger_read(session: State, requirements: RequiredPrivileges, names: Iterable[TableKey]) -> None:
+    """Refuse to read values that may not be those of a ledger's source. A historical query checks its own times."""
+    past, statement, zone = session.instance.past, session.statement, session.current_scope().settings.time_zone
+    for table in [session.storage.catalog.relation(*name) for name in names]:
+        if not isinstance(table, Table) or past is None:
+            continue
+        if not (statement.past_states or statement.past_ranges) and (gap := past.gaps.at(table.id, CURRENT - 1)):
+            raise error("IN_HISTORY_GAP", f"{gap}; try again when Follower_stale no longer lists {table.schema}.{table.name}")
+        if table.time_zone and zone not in ("UTC", "+00:00"):
+            required = [*requirements.columns, *[each for view in requirements.views for each in view.requirements]]
+            read = {name for each in required if each[1:3] == (table.schema, table.name) for name in each.columns or ()}
+            if any(each is not None and each.generated and not each.stored for each in map(table.column, read)):
+                raise unsupported(f"a VIRTUAL column of {table.name} on a ledger, in a time_zone other than '+00:00'")
 
 
 def check_statement(session: State, statement: ast.Statement, requirements: Iterable[RequiredPrivilege]) -> None:

@@ -86,6 +86,10 @@ class Versions(Protocol):
         """Yield the row versions that began with a DDL statement at this time, without their time spans."""
         ...
 
+    def current_at(self, name: str, time_us: int) -> Iterator[tuple[Layout, tuple[Any, ...]]]:
+        """Yield the row versions that were current at this time, like `begun`."""
+        ...
+
     def of_row(self, layout: Layout, key: Mapping[str, Stored]) -> list[tuple[Any, ...]]:
         """Return the versions of the row with this key that began under the layout: columns, row_start and row_end."""
         ...

@@ -7,7 +7,7 @@ from typing import Final, cast
 
 from fauna.shard.chained import ChainedShard
 from fauna.shard.shard import Statements, locked
-from fauna.txn.history_gaps import FIRST_COPY_US, GAPS_TABLE, Gaps, has_gaps_table
+from fauna.txn.history_gaps import FIRST_COPY_US, GAPS_TABLE, Gaps, has_table
 
 _PER_TABLE_MAX: Final = 1000  # beyond it, the two oldest gaps become one
 _CREATE: Final = (
@@ -28,7 +28,7 @@ class GapRecorder:
         self._open = self._read_open()
 
     def create_table(self) -> None:
-        if not has_gaps_table(self._shard):
+        if not has_table(self._shard, GAPS_TABLE):
             branch = locked(self._shard)
             try:
                 branch.statements.execute_ddl([(_CREATE, ()), (_INDEX, ())])
@@ -56,15 +56,22 @@ class GapRecorder:
         self._changed.add(table_id)
         writer.write(_EXTEND, (start_us, table_id))
 
-    def settle(self) -> None:
-        """Make the gaps in memory equal to the committed ones."""
-        if self._changed:
+    def erase(self, writer: Statements, table_id: int) -> None:
+        """Remove a table's open gap, because its rows have proved right."""
+        self._changed.add(table_id)
+        self._open.discard(table_id)
+        writer.write(f"DELETE FROM {GAPS_TABLE} WHERE table_id = ?1 AND end_height IS NULL", (table_id,))
+
+    def settle(self) -> bool:
+        """Make the gaps in memory equal to the committed ones, and return whether any has changed."""
+        if has_changed := bool(self._changed):
             self._gaps.load(self._shard, self._changed)
             self._changed, self._open = set(), self._read_open()
+        return has_changed
 
     def _read_open(self) -> set[int]:
         sql = f"SELECT table_id FROM {GAPS_TABLE} WHERE end_height IS NULL"
-        rows = self._shard.autocommit_query(sql, (), inline=False) if has_gaps_table(self._shard) else ()
+        rows = self._shard.autocommit_query(sql, (), inline=False) if has_table(self._shard, GAPS_TABLE) else ()
         return {cast(int, row[0]) for row in rows}
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 import threading
+import time
 from bisect import bisect_right
 from collections.abc import Callable, Sequence
 from itertools import pairwise
@@ -34,6 +35,7 @@ _LOG = logging.getLogger(__name__)
 _UNDONE_MAX: Final = 1000
 _CATALOGS_MAX: Final = 64
 _REST_S: Final = 1.0
+_POLL_S: Final = 0.02
 _FULL_REST_S: Final = 10.0
 
 
@@ -56,7 +58,9 @@ class Past:
         self._gate = gate
         self._lock = threading.Lock()
         self.known_us: Callable[[], int] | None = None
-        """A follower's callback that returns the time up to which it has all of its source's commits."""
+        """The callback of a follower or a ledger that returns the time up to which it has all of its source's commits."""
+        self.patience_s = 0.0
+        """How long a read waits for `known_us` to reach a time that has passed."""
         self.gaps = Gaps()
         self.undone: BoundedCache[int, bool] = BoundedCache(_UNDONE_MAX)
         """The times of the commits that FLASHBACK TRANSACTION has undone since this process started."""
@@ -86,6 +90,12 @@ class Past:
         if self.known_us is not None and time_us > self.known_us():
             known = shown(self.known_us())
             raise error("WRONG_SYSTEM_TIME", shown(time_us), f"this follower has applied commits only up to {known} UTC")
+
+    def _wait_for_source(self, time_us: int) -> None:
+        """Give a ledger the time to learn that it has all commits up to a recent moment."""
+        deadline_s = time.monotonic() + self.patience_s
+        while self.now_us() < time_us and self._clock.has_come(time_us) and time.monotonic() < deadline_s:
+            time.sleep(_POLL_S)
 
     def must_be_complete(self, shard: int, time_us: int) -> None:
         """Raise error 1525 if the block of that time lacks changes of its transaction, which only a cluster's can."""
@@ -130,6 +140,8 @@ class Past:
         """Return whether `catch_up` would return at once. Never waits."""
         if not self._clock.has_come(time_us):
             return True  # `check` then raises the error
+        if self.patience_s and time_us > self.now_us():
+            return False
         self._clock.observe(time_us)
         gate = self._gate()
         if gate is not None and gate.is_taken:
@@ -149,6 +161,7 @@ class Past:
             reason = reason or stop_reason()
             return reason is not None
 
+        self._wait_for_source(time_us)
         self.check(time_us)
         self.settle(time_us)
         for shard in self._shards():

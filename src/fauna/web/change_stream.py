@@ -16,6 +16,7 @@ from functools import partial
 from typing import Any, Final
 
 from fauna.catalog.table_arguments import name_parts
+from fauna.changes import debezium
 from fauna.errors import SqlError, error, unsupported
 from fauna.web.changes import ChangeEvent, ChangeReader, ChangeSource
 from fauna.web.messages import HttpError, Request, bad_request, error_object
@@ -50,13 +51,16 @@ class ChangeStreams:
         must_read  raises SqlError if the user may not, or may no longer, read these tables
         """
         position, tables = read_position(request), read_tables(request)
+        as_debezium = debezium.is_requested(request.parameters.get("format", [None])[-1])
         must_read(tables)
         source = self._source(user, request.peer_host)
         if source is None:
             raise unsupported("change streams")
         if self.open >= self._streams_max:
             raise HttpError(503, error("CON_COUNT"), ("Retry-After", "5"))
-        feed = _Feed(partial(source.open, position, tables), partial(must_read, tables), self._heartbeat_s)
+        feed = _Feed(
+            partial(source.open, position, tables, as_debezium=as_debezium), partial(must_read, tables), self._heartbeat_s
+        )
         self.open += 1
         try:
             await self._run(feed, request)
@@ -190,9 +194,9 @@ def read_position(request: Request) -> str | None:
 
 def read_tables(request: Request) -> Sequence[str]:
     """Return the tables requested with ?table=database.table; an empty list means all."""
-    unknown = sorted(request.parameters.keys() - {"from", "table"})
+    unknown = sorted(request.parameters.keys() - {"from", "table", "format"})
     if unknown:
-        raise bad_request(f"unknown parameter '{unknown[0]}'; valid parameters are 'from' and 'table'")
+        raise bad_request(f"unknown parameter '{unknown[0]}'; valid parameters are 'from', 'table' and 'format'")
     tables = list(dict.fromkeys(request.parameters.get("table", [])))
     if len(tables) > TABLES_MAX:
         raise bad_request(f"too many tables: the limit is {TABLES_MAX}")

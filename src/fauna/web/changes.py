@@ -51,7 +51,7 @@ class ChangeReader(Protocol):
 class ChangeSource(Protocol):
     """The source of change streams: the chain."""
 
-    def open(self, position: str | None, tables: Sequence[str]) -> ChangeReader:
+    def open(self, position: str | None, tables: Sequence[str], *, as_debezium: bool = False) -> ChangeReader:
         """Open a reader after `position` (None for now) on the given `tables` ('database.table'; empty for all).
 
         Raise SqlError for a position that is invalid or no longer retained, and for a table that does not exist.

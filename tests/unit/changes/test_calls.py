@@ -37,6 +37,39 @@ def rows(db: Database, sql: str, *params: Any) -> list[tuple[Any, ...]]:
 # ── change streams ──
 
 
+@pytest.mark.parametrize(
+    ("column", "value", "expected"),
+    [("DATE", "'2018-06-20'", 17702), ("DATE", "'1969-12-31'", -1), ("DATE", "'0000-00-00'", None), ("DATE NOT NULL", "'0000-00-00'", 0),
+     ("DATETIME", "'2018-06-20 06:37:03'", 1529476623000), ("DATETIME(6)", "'2018-06-20 06:37:03.000001'", 1529476623000001),
+     ("TIMESTAMP(3) NULL", "'2018-06-20 06:37:03.250'", "2018-06-20T13:37:03.250Z"), ("TIME(1)", "'-100:00:01.5'", -360001500000),
+     ("BIT(1)", "1", True), ("BIT(10)", "258", "AgE="), ("BIT(64)", "18446744073709551615", "//////////8="), ("YEAR", "2018", 2018)],
+)  # fmt: skip
+def test_debeziums_encodings(db: Database, column: str, value: str, expected: object) -> None:
+    for sql in ("SET time_zone = '-07:00', sql_mode = ''", f"CREATE TABLE v (x {column})", f"INSERT INTO v VALUES ({value})"):
+        db.query(sql)
+    (event,) = db.changes(tables=["v"], format="debezium")
+    assert event["after"] == {"x": expected} and type(event["after"]["x"]) is type(expected)
+
+
+def test_debeziums_row_events_alone_give_the_table(db: Database) -> None:
+    """The consumer is a changelog reader like Flink's: it retracts each before-image, and refuses any other op."""
+    db.query("CREATE TABLE v (id INT PRIMARY KEY, n INT)")
+    held, position = list[Any](), "start"
+    for sql in (
+        "INSERT INTO v VALUES (1, 1), (2, 2), (3, 3)", "ALTER TABLE v ADD c INT DEFAULT 7", "UPDATE v SET n = 0 WHERE id = 1",
+        "ALTER TABLE v MODIFY n CHAR(3)", "CREATE INDEX i ON v (n)", "ALTER TABLE v DROP c", "TRUNCATE v", "INSERT INTO v VALUES (4, 4)",
+    ):  # fmt: skip
+        db.query(sql)
+        while event := next(db.changes(position, ["v"], format="debezium"), None):  # it resumes after every event
+            assert event["op"] in ("c", "u", "d", "r")
+            if event["before"]:
+                (old,) = [row for row in held if row["id"] == event["before"]["id"]]
+                assert event["before"] in (old, old | {"c": None})  # a dropped column is masked
+                held.remove(old)
+            held, position = [*held, *filter(None, [event["after"]])], event.position
+        assert sorted(held, key=str) == db.query("SELECT * FROM v ORDER BY id").dicts()
+
+
 def test_the_sdk_gives_events_and_goes_on_where_it_was(db: Database) -> None:
     stream = db.changes()
     events = list(stream)
@@ -115,7 +148,7 @@ def test_a_call_without_events_says_how_far_it_has_looked(db: Database) -> None:
 @pytest.mark.parametrize(
     ("call", "errno", "message"),
     [
-        ("fauna.changes('start')", 1318, "expected 3 to 5, got 1"),
+        ("fauna.changes('start')", 1318, "expected 3 to 6, got 1"),
         ("fauna.changes('start', 0, 0)", 1105, "limit must be a number from 1 to 10000, not 0"),
         ("fauna.changes('start', 10001, 0)", 1105, "limit must be a number from 1 to 10000"),
         ("fauna.changes('start', 10001.00, 0)", 1105, "not 10001$"),

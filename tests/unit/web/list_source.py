@@ -39,7 +39,7 @@ class ListSource:
             self.failure = problem
             self.changed.notify_all()
 
-    def open(self, position: str | None, tables: Sequence[str]) -> ListReader:
+    def open(self, position: str | None, tables: Sequence[str], *, as_debezium: bool = False) -> ListReader:
         for table in tables:
             if table.startswith("missing."):
                 raise error("NO_SUCH_TABLE", *table.split(".", 1))

@@ -215,6 +215,11 @@ class RemoteVersions:
         for layout in [each for each in self.layouts(name) if each.row_start == time_us]:
             yield from ((layout, row[:-2]) for row in self._whole(layout, [(ROW_START, "=", time_us)]))
 
+    def current_at(self, name: str, time_us: int) -> Iterator[tuple[RemoteLayout, Row]]:
+        for layout in [each for each in self.layouts(name) if each.row_start <= time_us < each.row_end]:
+            conditions = [(ROW_START, "<=", time_us), (ROW_END, ">", time_us)]
+            yield from ((layout, row[:-2]) for row in self._whole(layout, conditions))
+
 
 class RemoteCatalogs:
     """A `shard.row_versions.CatalogVersions`, whose methods the ledger runs."""

@@ -1,6 +1,6 @@
 """CALL fauna.changes and CALL fauna.history: change streams and row versions for SQL clients.
 
-    fauna.changes('position', limit, wait_ms [, 'db.table, db.table' [, until]])     position, event
+    fauna.changes('position', limit, wait_ms [, 'db.table, db.table' [, until [, format]]])     position, event
     fauna.history('db.table', key, …)     op, row_start, row_end, transaction, user, and the columns of the table
 
 `fauna.changes` returns at most `limit` events after the position.  If there are none, it waits up to `wait_ms` and then
@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import MASK, Column, Table
 from fauna.catalog.sqlite.encrypted_columns import key_columns
+from fauna.catalog.sqlite.row_versions import CURRENT
 from fauna.changes.reader import ChangeReader
 from fauna.clock import shown
 from fauna.errors import error, unsupported
@@ -96,12 +97,12 @@ class OpenStream:
 def changes(session: State, args: Args) -> Result:
     """Run CALL fauna.changes."""
     from fauna.access.change_stream_privileges import required_for_stream
-    from fauna.changes import position
+    from fauna.changes import debezium, position
     from fauna.session.evaluation import plain_value
     from fauna.session.privileges.row_visibility import RowVisibility
 
-    if not 3 <= len(args) <= 5:
-        raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.changes", "3 to 5", len(args))
+    if not 3 <= len(args) <= 6:
+        raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.changes", "3 to 6", len(args))
     begin = plain_value(*args[0])
     begin = None if begin is None else text_argument(begin)
     limit = _number("limit", plain_value(*args[1]), 1, LIMIT_MAX)
@@ -109,15 +110,17 @@ def changes(session: State, args: Args) -> Result:
     tables = _tables(plain_value(*args[3]) if len(args) > 3 else None)
     until = plain_value(*args[4]) if len(args) > 4 else None
     until_us = None if until is None else position.parse_time(text_argument(until))
+    named = plain_value(*args[5]) if len(args) > 5 else None
+    as_debezium = debezium.is_requested(None if named is None else text_argument(named))
     must_hold(session, required_for_stream(tables))
     session.transactions.must_open_tables()  # otherwise only the check of a row would fail, and reveal a hidden one
     stream = session.calls.stream
-    if not isinstance(stream, OpenStream) or not stream.serves(begin, tables):
+    if not isinstance(stream, OpenStream) or not stream.serves(begin, tables) or stream.reader.as_debezium != as_debezium:
         close(session)
         chain = session.instance.chain
         if chain is None:
             raise unsupported("fauna.changes in a database without a chain (the commit history that --chain on keeps)")
-        reader = chain.changes.open(begin, tables, visible=RowVisibility(session).visible_part)
+        reader = chain.changes.open(begin, tables, visible=RowVisibility(session).visible_part, as_debezium=as_debezium)
         session.calls.stream = stream = OpenStream(reader, begin, tables)
     elif not wait_ms:
         stream.reader.include_acknowledged()
@@ -176,7 +179,11 @@ def history(session: State, args: Args) -> Result:
     secrets = row_history.Secrets(access.reveal, session.instance.secrets.find, access.today)
     zone = session.current_scope().settings.time_zone
     found = row_history.row_history(chain.shards(), chain.past, schema, name, args[1:], secrets, zone, session.watch)
-    versions = _seen(session, found)
+    gaps = chain.past.gaps
+    versions = [
+        each for each in _seen(session, found)
+        if each.table is None or not gaps.hides(each.table.id, each.row_start_us, each.row_end_us or CURRENT)
+    ]  # fmt: skip
     if not versions:
         raise error("NO_SUCH_ROW", f"{schema}.{name}", key_text(args[1:]))
     chain.past.warn_of_gaps(found.table_ids)

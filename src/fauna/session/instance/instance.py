@@ -134,6 +134,7 @@ class Instance:
         )  # fmt: skip
         past = Past(lambda: storage.shards, clock, lambda: storage.gate)
         past.gaps.load(storage.shards[0])
+        engine.hidden_periods = lambda table: past.gaps.hidden_periods(int(table[1:]))
         if settings.chain:
             self.chain = ChainServices(storage, past)
         self._past = past

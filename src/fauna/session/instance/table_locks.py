@@ -56,12 +56,12 @@ class TableLocks:
     A *reservation* keeps other sessions off a table that a statement has created and is still filling. Unlike a lock, it does
     not restrict its own session.
 
-    active    a lock, a turn or a reservation exists, so statements must be checked against it
+    active    a lock, a turn or a reservation exists, or a ledger restricts reads, so statements must be checked
     reserved  the reserved tables
     """
 
     def __init__(self, clock: Clock) -> None:
-        self.active = False
+        self.active = self._restricts_reads = False
         self.reserved: frozenset[TableKey] = frozenset()
         self._mutex = threading.Lock()
         self._locks: dict[int, Lock] = {}
@@ -181,9 +181,14 @@ class TableLocks:
             self._waits.clear()
         return waits
 
+    def restrict_reads(self, restricts: bool) -> None:
+        with self._mutex:
+            self._restricts_reads = restricts
+            self._summarize()
+
     def _summarize(self) -> None:
         self.reserved = frozenset([key for each in self._reservations.values() for key in each.tables])
-        self.active = bool(self._locks or self._turns or self._reservations)
+        self.active = bool(self._locks or self._turns or self._reservations or self._restricts_reads)
 
     def forget(self, session: int) -> None:
         """Drop the lock, the turn and the wait of a session that ends."""

@@ -24,8 +24,9 @@ class VisibleChanges:
         self._source = source
         self._client = user, host
 
-    def open(self, position: str | None, tables: Sequence[str]) -> ChangeReader:
-        return self._source.open(position, tables, visible=_VisibilityFilter(self._instance, *self._client).visible_part)
+    def open(self, position: str | None, tables: Sequence[str], *, as_debezium: bool = False) -> ChangeReader:
+        visible = _VisibilityFilter(self._instance, *self._client).visible_part
+        return self._source.open(position, tables, visible=visible, as_debezium=as_debezium)
 
 
 class _VisibilityFilter:

@@ -174,7 +174,7 @@ class Sealer:
 
     def _put(self, stamp: Stamp, root: bytes, changes: int, payload: bytes, defines: bool) -> None:
         height = self.latest[0] + 1
-        time_us = stamp.time_us or self._clock.next_us()
+        time_us = stamp.time_us or self._clock.commit_us()
         header = Header(
             self._number, height, self.previous(), root, changes, time_us, stamp.gtrid, stamp.shards, stamp.user,
             0, height if defines else self._sealing_schema if self._sealing_height else self.schema,

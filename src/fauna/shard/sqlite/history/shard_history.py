@@ -104,7 +104,9 @@ class ShardHistory:
         layout = self._shard.engine.shards[0].past.versions.layout_named(table) or self.versions.layout_named(table)
         if layout is not None:
             guard, library = handle.guard, native.library(handle.connection)
-            library.create_forwarding_table(handle.connection, table, VersionTable(self.versions, layout, lambda: guard.watch))
+            engine = self._shard.engine
+            versions = VersionTable(self.versions, layout, lambda: guard.watch, lambda name: engine.hidden_periods(name))
+            library.create_forwarding_table(handle.connection, table, versions)
         return layout is not None
 
     def drop_indexes(self, stop: Callable[[], bool] = lambda: False) -> None:

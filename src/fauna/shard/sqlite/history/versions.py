@@ -169,8 +169,16 @@ class Versions:
 
     def begun(self, name: str, time_us: int) -> Iterator[tuple[Layout, tuple[Any, ...]]]:
         """Yield the row versions that began with a DDL statement at this time, without their time spans."""
-        for layout in [each for each in self.layouts(name) if each.row_start == time_us]:
-            sql = f"SELECT rowid, * FROM {layout.table} WHERE rowid > ? AND row_start = ? ORDER BY rowid LIMIT 1000"
+        return self._rows_where([each for each in self.layouts(name) if each.row_start == time_us], "row_start = ?2", time_us)
+
+    def current_at(self, name: str, time_us: int) -> Iterator[tuple[Layout, tuple[Any, ...]]]:
+        """Yield the row versions that were current at this time, like `begun`."""
+        layouts = [each for each in self.layouts(name) if each.row_start <= time_us < each.row_end]
+        return self._rows_where(layouts, "+row_start <= ?2 AND +row_end > ?2", time_us)
+
+    def _rows_where(self, layouts: Sequence[Layout], condition: str, time_us: int) -> Iterator[tuple[Layout, tuple[Any, ...]]]:
+        for layout in layouts:
+            sql = f"SELECT rowid, * FROM {layout.table} WHERE rowid > ?1 AND {condition} ORDER BY rowid LIMIT 1000"
             after = 0
             while found := list(self.select(layout.table, sql, (after, time_us))):  # a slow consumer holds no snapshot
                 yield from ((layout, row[1:-2]) for row in found)

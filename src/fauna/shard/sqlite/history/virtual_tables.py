@@ -57,11 +57,17 @@ class _Plan(NamedTuple):
 class VersionTable:
     """A `native.ForwardingTable`. `watch` returns that of the connection's running statement."""
 
-    def __init__(self, versions: Versions, layout: Layout, watch: Callable[[], Watch | None]) -> None:
-        self.versions, self.layout, self.watch = versions, layout, watch
+    def __init__(
+        self,
+        versions: Versions,
+        layout: Layout,
+        watch: Callable[[], Watch | None],
+        hidden: Callable[[str], list[tuple[int, int]]],
+    ) -> None:
+        self.versions, self.layout, self.watch, self.hidden = versions, layout, watch, hidden
         self.names = (*_OWN, *layout.columns)
-        hidden = [f"{name} INTEGER HIDDEN" for name in _OWN]
-        self.declaration = f"CREATE TABLE x ({', '.join([*hidden, *layout.declarations]).replace('" ANY', '"')})"
+        own = [f"{name} INTEGER HIDDEN" for name in _OWN]
+        self.declaration = f"CREATE TABLE x ({', '.join([*own, *layout.declarations]).replace('" ANY', '"')})"
         self._collations = (*["BINARY"] * len(_OWN), *[each.upper() for each in layout.collations])
 
     def plan(
@@ -239,6 +245,9 @@ class _Cursor:
     def _tables(self, plan: _Plan, source: _Source, time_us: int | None) -> list[tuple[str, str]]:
         if source.rewound is not None:
             return source.rewound.sources() if plan.moment == AS_OF else [(UNDONE, "1")]
+        if not plan.moment and (periods := ", ".join(map(str, self._table.hidden(self._layout.name)))):
+            within = f"SELECT 1 FROM (VALUES {periods}) WHERE v.row_start >= column1 AND v.row_end <= column2"
+            return [(f"main.{self._layout.table}", f"NOT EXISTS ({within})")]
         return [(f"main.{self._layout.table}", f"row_start <= {time_us} AND row_end > {time_us}" if plan.moment else "1")]
 
     def _select(self, plan: _Plan, tables: list[tuple[str, str]]) -> str:

@@ -85,6 +85,7 @@ class Engine:
         """Open the log. `foundation` is synced before it. Without `threads`, only `maintain` does the background work."""
         self.directory = directory
         self.clock = clock
+        self.hidden_periods: Callable[[str], list[tuple[int, int]]] = lambda table: []  # no query sees versions within them
         self.grown = grown
         self.threads = threads
         self.shards: list[Any] = []
@@ -271,7 +272,7 @@ class Engine:
         if len(sealed) > 1 or stamp.gtrid:
             shards = tuple(sorted([entry.shard.number for entry in sealed]))
             stamp = commit.stamp = Stamp(0, stamp.user, stamp.gtrid or next(self._names), shards)
-        stamp.time_us = self.clock.next_us()
+        stamp.time_us = self.clock.commit_us()
         for entry in sealed:
             entry.seal(stamp, self._packer)
         return stamp.gtrid or f"{entry.shard.number}:{entry.rows[-1][1]}"
