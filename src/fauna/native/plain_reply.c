@@ -3,7 +3,7 @@
 
 #include "rows.h"
 
-enum { OK = 0, FILE_WANTED = 0xFB, END = 0xFE, ERROR = 0xFF, EOF_BYTES = 5 };
+enum { OK = 0, FILE_WANTED = 0xFB, IS_NULL_CELL = 0xFB, END = 0xFE, ERROR = 0xFF, EOF_BYTES = 5 };
 enum { MORE_RESULTS_EXIST = 8, CURSOR_EXISTS = 64 };
 
 static size_t payload_size(const unsigned char *packet) { return packet[0] | (size_t)packet[1] << 8 | (size_t)packet[2] << 16; }
@@ -73,24 +73,88 @@ ReplyOutcome follow_reply(PlainReply *self, const unsigned char *bytes, size_t s
   return outcome == IS_WHOLE && self->position < size ? IS_NOT_PLAIN : outcome;
 }
 
+static int is_plain_row(const unsigned char *packet) { return payload_size(packet) < PACKET_BYTES_MAX && packet[HEADER_BYTES] < END; }
+
+/* Read the arguments (data, position). Return the position, or -1 with an exception. */
+static Py_ssize_t position_in(PyObject *const *given, char **bytes, Py_ssize_t *end) {
+  if (PyBytes_AsStringAndSize(given[0], bytes, end) < 0) return -1;
+  Py_ssize_t position = PyLong_AsSsize_t(given[1]);
+  if (position < 0 && !PyErr_Occurred()) PyErr_Format(PyExc_ValueError, "the position is out of range");
+  return position < 0 ? -1 : position;
+}
+
 /* past_rows(data, position): return the end of the plain row packets from `position` on. The last may extend past `data`. */
 static PyObject *past_rows(PyObject *module, PyObject *const *given, Py_ssize_t number) {
   (void)module;
   char *bytes;
   Py_ssize_t end;
   if (number != 2) return PyErr_Format(PyExc_TypeError, "past_rows(data, position)");
-  if (PyBytes_AsStringAndSize(given[0], &bytes, &end) < 0) return NULL;
-  Py_ssize_t position = PyLong_AsSsize_t(given[1]);
-  if (position < 0) return PyErr_Occurred() ? NULL : PyErr_Format(PyExc_ValueError, "the position is out of range");
+  Py_ssize_t position = position_in(given, &bytes, &end);
+  if (position < 0) return NULL;
   while (position < end - HEADER_BYTES) {
     const unsigned char *packet = (const unsigned char *)bytes + position;
-    if (payload_size(packet) == PACKET_BYTES_MAX || packet[HEADER_BYTES] >= END) break;
+    if (!is_plain_row(packet)) break;
+    position += HEADER_BYTES + (Py_ssize_t)payload_size(packet);
+  }
+  return PyLong_FromSsize_t(position);
+}
+
+/* Return a tuple of the values in a text row's payload, as bytes or None. */
+static PyObject *cells(const unsigned char *start, const unsigned char *end) {
+  Py_ssize_t count = 0;
+  uint64_t size;
+  for (const unsigned char *at = start; at < end; count++) {
+    if (*at == IS_NULL_CELL) at++;
+    else if (read_lenenc(&at, end, &size) && size <= (uint64_t)(end - at)) at += size;
+    else return PyErr_Format(PyExc_ValueError, "a row is truncated");
+  }
+  PyObject *row = PyTuple_New(count);
+  for (Py_ssize_t i = 0; row != NULL && i < count; i++) {
+    PyObject *cell;
+    if (*start == IS_NULL_CELL) {
+      start++;
+      cell = Py_NewRef(Py_None);
+    } else {
+      read_lenenc(&start, end, &size);
+      cell = PyBytes_FromStringAndSize((const char *)start, (Py_ssize_t)size);
+      start += size;
+    }
+    if (cell == NULL || PyTuple_SetItem(row, i, cell) < 0) Py_CLEAR(row);
+  }
+  return row;
+}
+
+static PyObject *cells_of(PyObject *module, PyObject *payload) {
+  (void)module;
+  char *bytes;
+  Py_ssize_t size;
+  if (PyBytes_AsStringAndSize(payload, &bytes, &size) < 0) return NULL;
+  return cells((const unsigned char *)bytes, (const unsigned char *)bytes + size);
+}
+
+/* take_rows(data, position, rows): append the values of the whole packets that `past_rows` passes, and return their end. */
+static PyObject *take_rows(PyObject *module, PyObject *const *given, Py_ssize_t number) {
+  (void)module;
+  char *bytes;
+  Py_ssize_t end;
+  if (number != 3 || !PyList_Check(given[2])) return PyErr_Format(PyExc_TypeError, "take_rows(data, position, rows)");
+  Py_ssize_t position = position_in(given, &bytes, &end);
+  if (position < 0) return NULL;
+  while (position < end - HEADER_BYTES) {
+    const unsigned char *packet = (const unsigned char *)bytes + position, *payload = packet + HEADER_BYTES;
+    if (!is_plain_row(packet) || (Py_ssize_t)payload_size(packet) > end - position - HEADER_BYTES) break;
+    PyObject *row = cells(payload, payload + payload_size(packet));
+    int appended = row == NULL ? -1 : PyList_Append(given[2], row);
+    Py_XDECREF(row);
+    if (appended < 0) return NULL;
     position += HEADER_BYTES + (Py_ssize_t)payload_size(packet);
   }
   return PyLong_FromSsize_t(position);
 }
 
 static PyMethodDef methods[] = {
+    {"cells_of", cells_of, METH_O, "Return the values in the payload of a text row; None is NULL."},
+    {"take_rows", (PyCFunction)(void (*)(void))take_rows, METH_FASTCALL, "Decode the packets that are plainly rows."},
     {"past_rows", (PyCFunction)(void (*)(void))past_rows, METH_FASTCALL, "Return the end of the packets that are plainly rows."},
     {NULL, NULL, 0, NULL},
 };

@@ -45,7 +45,7 @@ class ShardPrepared:
     def routed(self, number: int, payload: bytes, context: tuple[Any, ...]) -> tuple[Route, str] | None:
         """Return the route and the text for the shard if the execution can pass through."""
         session = self._statements.session
-        if self._contexts.get(number) != context or session.storage.catalog.slots.shards == 1:
+        if self._contexts.get(number) != context or session.storage.catalog.slots.shards == 1 or session.transactions.explicit:
             return None
         params, statement = self._plain_arguments(number, payload), self._local_statements.find(number)
         if params is None or statement is None:

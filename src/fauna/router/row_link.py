@@ -59,7 +59,7 @@ class _Exchange(Call[list[Reply]], Collector):
         self._backend = link.backend
         self._target = target
         self._statements = statements
-        self._effect = effect
+        self._command = _COMMANDS[effect]
         self._check = check
         self._assumed, link.assumed = link.assumed, {}
         self._attempt = 0
@@ -80,15 +80,17 @@ class _Exchange(Call[list[Reply]], Collector):
             if self._check is not None:
                 self._check()
             backend.begin_routing(self._attempt if self._check is not None else CHECKED_ATTEMPTS)
-            backend.run(self._payload, _COMMANDS[self._effect], self)
+            backend.run(self._payload, self._command, self)
         except Exception as problem:  # noqa: BLE001 (raised by `result`)
             self._fail(problem)
 
     def _with_own_statements(self) -> bytes:
         current, wanted = self._backend.remembered.settings, {**self._link.wanted_settings(), **self._assumed}
-        changes = self._changes = {name: assignment for name, assignment in wanted.items() if current.get(name) != assignment}
-        stamp = self._backend.take_stamp() if self._effect is Effect.COMMITS else ""
-        own = [f"SET {', '.join(changes.values())}"] if changes else []
+        own = []
+        if not wanted.items() <= current.items():
+            self._changes = {name: assignment for name, assignment in wanted.items() if current.get(name) != assignment}
+            own.append(f"SET {', '.join(self._changes.values())}")
+        stamp = self._backend.take_stamp() if self._command is COMMIT else ""
         if stamp and not is_savepoint(self._statements[0]):
             own.append(stamp)
         self._own = len(own)
@@ -102,7 +104,7 @@ class _Exchange(Call[list[Reply]], Collector):
         if not last:
             return
         backend, data, self._pieces = self._backend, b"".join(self._pieces), []
-        if data[4] != 0xFF:
+        if self._changes and data[4] != 0xFF:
             backend.remembered.settings.update(self._changes)
         replies = partial(_replies_after, self._own, data, bool(backend.capabilities & CLIENT_DEPRECATE_EOF))
         if backend.killed:  # the statement may have committed without a replica's acknowledgement
@@ -110,7 +112,7 @@ class _Exchange(Call[list[Reply]], Collector):
             self.after(self._target.kills.acknowledged(), partial(self._end_after, replies))
         elif backend.was_evicted:
             self._end_evicted(lambda: replies()[:-1])
-        elif self._check is not None and not _COMMANDS[self._effect].commits and (loading := self._if_overtaken()) is not None:
+        elif self._check is not None and not self._command.commits and (loading := self._if_overtaken()) is not None:
             self.after(loading, partial(self._end_after, replies))
         else:
             self.end(replies)
@@ -139,7 +141,7 @@ class _Exchange(Call[list[Reply]], Collector):
         try:
             awaited()
         except Exception as problem:  # noqa: BLE001 (raised by `result`)
-            if _COMMANDS[self._effect].commits:
+            if self._command.commits:
                 self._fail(problem)
                 return
             self._backend.abandon()  # the request may have written, which only the end of its transaction undoes for sure
@@ -228,8 +230,8 @@ class Link:
     def wanted_settings(self) -> Mapping[str, str]:
         return self._fixed
 
-    def assume(self, settings: Mapping[str, object]) -> None:
-        self.assumed = {name: f"{name}={value}" for name, value in settings.items()}
+    def assume(self, assignments: Mapping[str, str]) -> None:
+        self.assumed = assignments
 
     def detach(self) -> Link:
         other = Link(self._target, {})
@@ -313,16 +315,17 @@ class RowLink(Link):
             self._watch.stop_waiting = self.stop
 
     def _replies(self, exchange: _Exchange, effect: Effect) -> list[Reply]:
-        self._awaiting(effect)
+        if not exchange.is_done:
+            self._awaiting(effect)
         self.has_written |= effect in (Effect.WRITES, Effect.WRITES_AND_COMMITS)
         try:
             return exchange.result()
         finally:
             self._watch.stop_waiting = None
 
-    def assume(self, settings: Mapping[str, object]) -> None:
-        super().assume(settings)
-        self.settings.note_changed(settings)
+    def assume(self, assignments: Mapping[str, str]) -> None:
+        self.assumed = assignments
+        self.settings.note_changed(assignments.keys())
 
     def wanted_settings(self) -> Mapping[str, str]:
         return self.settings.for_row_store(self.backend.remembered.settings, in_transaction=self.backend.in_transaction)

@@ -151,8 +151,8 @@ class ShardServer(Server, Protocol):
         """Tell whether the shard was removed; its number may belong to another replica group now."""
         ...
 
-    def assume(self, settings: Mapping[str, object]) -> None:
-        """Have the next request set these session variables, to SQL values, unless the connection has them. They may stay."""
+    def assume(self, assignments: Mapping[str, str]) -> None:
+        """Have the next request make these assignments, by variable, unless the connection has them. They may stay."""
         ...
 
     def detach(self) -> ShardServer:

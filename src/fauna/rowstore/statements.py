@@ -7,6 +7,7 @@ import re
 import time
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
+from functools import lru_cache
 from typing import Any, Final, Protocol
 
 import apsw
@@ -57,11 +58,10 @@ EXCLUSIVE_IF_FREE: Final = f"{EXCLUSIVE} SKIP LOCKED"
 SHARED_LOCK: Final = " LOCK IN SHARE MODE"
 LOCKING_CLAUSES: Final = (SHARED_LOCK, EXCLUSIVE, "SKIP LOCKED")  # the endings of a locking read
 _PEEKED_MAX: Final = 100_000
-_FIXED: Final = "sql_big_selects=1, sql_safe_updates=0, max_sort_length=16384"
+FIXED: Final = {"sql_big_selects": 1, "sql_safe_updates": 0, "max_sort_length": 16384}
 # MariaDB evaluates a table's expressions, for all sessions, with these settings of the session that opened the table.
 FIXED_AT_OPEN: Final = {"div_precision_increment": 4, "default_regex_flags": "''"}
 _DATE_MODES: Final = ("ALLOW_INVALID_DATES", "NO_ZERO_DATE", "NO_ZERO_IN_DATE")
-_COPIED: Final = ("foreign_key_checks", "check_constraint_checks", "lock_wait_timeout")
 _PROBE: Final = "fauna_reservation"
 _PINNED_WAIT_S: Final = 1.5
 _OFFSET: Final = re.compile(r"[+-][0-9]{1,2}:[0-9]{1,2}")
@@ -210,8 +210,7 @@ class Transaction(RemoteTransaction):
 
     def prefix(self, layout: Layout, statements: Sequence[str] = (), *, strict: bool = False, **overrides: object) -> str:
         """Return the SET STATEMENT that makes a statement independent of the connection's settings."""
-        values = self.settings_for(layout, statements, strict=strict, **overrides)
-        return f"SET STATEMENT {_FIXED}, {', '.join([f'{k}={v}' for k, v in values.items()])} FOR "
+        return _prefix(*self.settings_for(layout, statements, strict=strict, **overrides).items())
 
     def settings_for(
         self, layout: Layout, statements: Sequence[str] = (), *, strict: bool = False, **overrides: object
@@ -228,7 +227,9 @@ class Transaction(RemoteTransaction):
         modes += ",ERROR_FOR_DIVISION_BY_ZERO" * ("ERROR_FOR_DIVISION_BY_ZERO" in settings["sql_mode"])
         return {
             "sql_mode": f"'{modes}'",
-            **{name: int(settings[name]) for name in _COPIED},
+            "foreign_key_checks": int(settings["foreign_key_checks"]),
+            "check_constraint_checks": int(settings["check_constraint_checks"]),
+            "lock_wait_timeout": int(settings["lock_wait_timeout"]),
             "innodb_lock_wait_timeout": math.ceil(self.lock_wait_timeout_s),
             # A single statement has read nothing before, so a newer row is no conflict.  OFF is set for the whole connection,
             # because MariaDB 10.11 replaces a session's OFF with the global value after SET STATEMENT.
@@ -417,6 +418,11 @@ class Transaction(RemoteTransaction):
 def lacks_value(columns: Sequence[Column], row: Sequence[Stored]) -> bool:
     """Tell whether a new row has NULL in a NOT NULL column, so that it uses up no AUTO_INCREMENT value."""
     return any(value is None and not (each.nullable or each.auto_increment) for each, value in zip(columns, row, strict=False))
+
+
+@lru_cache(maxsize=64)
+def _prefix(*settings: tuple[str, object]) -> str:
+    return f"SET STATEMENT {', '.join([f'{name}={value}' for name, value in (*FIXED.items(), *settings)])} FOR "
 
 
 def _zone_value(zone: str, table: Table) -> str:

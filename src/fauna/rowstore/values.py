@@ -9,6 +9,7 @@ import re
 from collections.abc import Callable
 from datetime import date
 from functools import partial
+from operator import methodcaller
 from typing import Any, Final
 from unicodedata import category
 
@@ -49,6 +50,7 @@ _REVERSIBLE: Final = frozenset({"utf8mb4", "utf8mb3", "utf8", "ucs2", "utf16", "
 _IRREVERSIBLE: Final = b"\xff"  # never valid UTF-8
 _CIPHERTEXT: Final = SqlType(Kind.VARBINARY, collation="binary")
 _FOLDED_CIPHERTEXT: Final = SqlType(Kind.VARCHAR, collation="utf8mb4_nopad_bin")
+_decode_text: Final[Callable[[bytes], str]] = methodcaller("decode", "utf-8", "surrogateescape")
 
 
 class Codec:
@@ -170,10 +172,6 @@ def _decoder(held: SqlType) -> Callable[[bytes], Stored]:
     if kind is Kind.DECIMAL:
         return (lambda raw: to_wide(_scaled(raw))) if held.wide else _scaled
     return (lambda raw: to_unsigned(int(raw))) if held.is_big_unsigned or kind is Kind.SET else int
-
-
-def _decode_text(raw: bytes) -> str:
-    return raw.decode("utf-8", "surrogateescape")
 
 
 def _if_reversible(name: str, charset: str) -> str:

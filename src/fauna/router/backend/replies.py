@@ -6,12 +6,13 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fauna.errors import SqlError
+from fauna.native.library import cells_of, take_rows
+from fauna.router.backend.response_parser import PACKET_BYTES_MAX
 from fauna.rowstore.server import RawRow, Reply
 from fauna.wire.framing import Reader
 
 Row = tuple[str | None, ...]
 
-_LENGTH_BYTES: Final = {0xFC: 2, 0xFD: 3, 0xFE: 8}
 _SHORTEST_OK_BYTES: Final = 7
 
 
@@ -28,17 +29,20 @@ def texts_of(reply: Reply) -> Sequence[Row]:
 
 def replies_of(data: bytes, deprecate_eof: bool) -> list[Reply]:
     """Return the reply to each statement, with the values as bytes."""
-    packets, replies = packets_of(data), []
-    for first in packets:
+    replies, position = [], 0
+    while position < len(data):
+        first, position = _payload_at(data, position)
         if first[0] == 0xFF:
             replies.append(Reply(error=error_in(first)))
         elif first[0] == 0:
             replies.append(_ok(first))
         else:
-            for _ in range(Reader(first).lenenc_int() + (not deprecate_eof)):
-                if (definition := next(packets))[0] == 0xFF:
-                    return [*replies, Reply(error=error_in(definition))]
-            replies.append(_result(packets, 0xFFFFFF if deprecate_eof else 9))
+            for _ in range((first[0] if len(first) == 1 else Reader(first).lenenc_int()) + (not deprecate_eof)):
+                if data[position + 4] == 0xFF:
+                    return [*replies, Reply(error=error_in(_payload_at(data, position)[0]))]
+                position += 4 + (data[position] | data[position + 1] << 8)  # a definition is short
+            reply, position = _result(data, position, PACKET_BYTES_MAX if deprecate_eof else 9)
+            replies.append(reply)
     return replies
 
 
@@ -51,33 +55,15 @@ def _ok(packet: bytes) -> Reply:
     return Reply(affected=affected, info=reader.lenenc() if reader.position < len(reader.data) else b"", insert_id=insert_id)
 
 
-def _result(packets: Iterator[bytes], end_bytes: int) -> Reply:
+def _result(data: bytes, position: int, end_bytes: int) -> tuple[Reply, int]:
     rows: list[RawRow] = []
-    for packet in packets:
-        if packet[0] == 0xFF:
-            return Reply(rows, error=error_in(packet))
-        if packet[0] == 0xFE and len(packet) < end_bytes:
-            break
-        rows.append(cells_of(packet))
-    return Reply(rows)
-
-
-def cells_of(packet: bytes) -> RawRow:
-    """Return the values of a row; None is NULL."""
-    cells: list[bytes | None] = []
-    position, end = 0, len(packet)
-    while position < end:
-        size = packet[position]
-        position += 1
-        if size == 0xFB:
-            cells.append(None)
-            continue
-        if size > 0xFB:
-            start, position = position, position + _LENGTH_BYTES[size]
-            size = int.from_bytes(packet[start:position], "little")
-        cells.append(packet[position : position + size])
-        position += size
-    return cells
+    while True:
+        payload, position = _payload_at(data, take_rows(data, position, rows))
+        if payload[0] == 0xFF:
+            return Reply(rows, error=error_in(payload)), position
+        if payload[0] == 0xFE and len(payload) < end_bytes:
+            return Reply(rows), position
+        rows.append(cells_of(payload))
 
 
 def error_in(packet: bytes) -> SqlError:
@@ -89,11 +75,17 @@ def error_in(packet: bytes) -> SqlError:
 
 def packets_of(reply: bytes) -> Iterator[bytes]:
     position = 0
-    whole = b""
-    while position + 4 <= len(reply):
-        size = int.from_bytes(reply[position : position + 3], "little")
-        whole += reply[position + 4 : position + 4 + size]
+    while position < len(reply):
+        payload, position = _payload_at(reply, position)
+        yield payload
+
+
+def _payload_at(data: bytes, position: int) -> tuple[bytes, int]:
+    """Return a payload, which may span packets, and the position after it."""
+    payload = b""
+    while True:
+        size = data[position] | data[position + 1] << 8 | data[position + 2] << 16
         position += 4 + size
-        if size < 0xFFFFFF:
-            yield whole
-            whole = b""
+        payload += data[position - size : position]
+        if size < PACKET_BYTES_MAX:
+            return payload, position

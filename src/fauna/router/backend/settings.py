@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterable, Mapping, Set
 from functools import lru_cache
 from typing import Any, Final
 
@@ -36,6 +36,9 @@ SHARED: Final = frozenset([
 ]) | {"character_set_database"}  # fmt: skip
 _READ_ONLY: Final = "transaction_read_only"
 _SNAPSHOT_CHECK: Final = "innodb_snapshot_isolation"
+# The snapshot check is recorded even if ON: a SET STATEMENT of it ends an earlier OFF, which must then be sent again.  The others
+# can change only between transactions; the last matters because a sequence is written outside the row store's transactions.
+_OF_ROW_STORE: Final = (_SNAPSHOT_CHECK, "autocommit", "transaction_isolation", _READ_ONLY)
 _ALWAYS: Final = ("sql_mode", "time_zone", _SNAPSHOT_CHECK, "autocommit", "transaction_isolation")
 
 
@@ -61,24 +64,16 @@ class SharedSettings:
                 self._assignments["max_join_size"] += f", {self._assignments.pop('sql_big_selects')}"
         return {NAMES: self._charsets(), **self._assignments}
 
-    def note_changed(self, names: Collection[str]) -> None:
+    def note_changed(self, names: Set[str]) -> None:
         """Have `for_pass_through` also restore these variables, which the row store sets."""
-        if not all(name in self._names for name in names):
+        if not names <= self._names.keys():
             self._names |= dict.fromkeys(names)
             self._seen = {}
 
     def for_row_store(self, current: Mapping[str, str], *, in_transaction: bool) -> Mapping[str, str]:
         """Return the assignments that the row store's statements depend on, which are always valid."""
-        names = current.get(NAMES, "")
-        is_utf8 = names.startswith("NAMES utf8mb4 ") and "character_set_results" not in names
-        is_utf8 = is_utf8 and ("collation_connection" not in names or "collation_connection=utf8mb4" in names)
-        values = self._session.variables.values
-        wanted = {} if in_transaction else _between_transactions(values["autocommit"], values["transaction_isolation"])
-        if not in_transaction and _READ_ONLY in current:  # a sequence is written outside the row store's transactions
-            wanted = {**wanted, _READ_ONLY: _assignment(_READ_ONLY, _written(values[_READ_ONLY]))}
-        # ON is recorded too: a SET STATEMENT of this variable ends an earlier OFF, which must then be sent again.
-        wanted = {**wanted, _SNAPSHOT_CHECK: _assignment(_SNAPSHOT_CHECK, _written(values[_SNAPSHOT_CHECK]))}
-        return wanted if is_utf8 else {NAMES: UTF8MB4, **wanted}
+        names = _OF_ROW_STORE[: 1 if in_transaction else 4 if _READ_ONLY in current else 3]
+        return _of_row_store(current.get(NAMES, ""), *map(self._session.variables.values.__getitem__, names))
 
     def _assigned(self, names: Iterable[str]) -> dict[str, str]:
         values = self._session.variables.values
@@ -98,10 +93,13 @@ class SharedSettings:
         return ", ".join(parts).replace("utf8mb3", "utf8mb4")  # the local session lets four-byte characters through too
 
 
-@lru_cache(maxsize=16)
-def _between_transactions(autocommit: object, isolation: object) -> Mapping[str, str]:
-    values = {"autocommit": autocommit, "transaction_isolation": isolation}
-    return {name: _assignment(name, _written(value)) for name, value in values.items()}
+@lru_cache(maxsize=64)
+def _of_row_store(names: str, *values: object) -> Mapping[str, str]:
+    """Return the assignments of the first variables of `_OF_ROW_STORE`, for a connection that has these `names`."""
+    is_utf8 = names.startswith("NAMES utf8mb4 ") and "character_set_results" not in names
+    is_utf8 = is_utf8 and ("collation_connection" not in names or "collation_connection=utf8mb4" in names)
+    wanted = {name: _assignment(name, _written(value)) for name, value in zip(_OF_ROW_STORE, values, strict=False)}
+    return wanted if is_utf8 else {NAMES: UTF8MB4, **wanted}
 
 
 def _assignment(name: str, value: str) -> str:

@@ -12,8 +12,9 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from fauna.errors import SqlError
+from fauna.native.library import cells_of
 from fauna.result import Result
-from fauna.router.backend.replies import cells_of, error_in, packets_of
+from fauna.router.backend.replies import error_in, packets_of
 from fauna.router.backend.response_parser import MORE_RESULTS_EXIST
 from fauna.sqltypes import Kind, MustMove, ResultColumn, SqlType
 from fauna.wire.framing import Reader

@@ -310,7 +310,7 @@ class Branch(LoggedTransaction):
         tables = [layout.table, *[table for table, _ in write.parents]]
         self._has_locks_in.update([table.id for table in tables])
         texts = [*[query for _, query in write.parents], write.text]
-        with self._labelled(self.prefix(layout, strict=True) if self.alone else self.short_prefix(layout)) as prefix:
+        with self._labelled(self.short_prefix(layout)) as prefix:
             effect = Effect.WRITES_AND_COMMITS if guard else Effect.WRITES
             replies = yield from self.requesting([*[prefix + text for text in texts], *ending], effect, check)
         reply, ended = replies[: len(texts)][-1], replies[len(texts) :]
@@ -332,11 +332,14 @@ class Branch(LoggedTransaction):
         """Run a direct read. Return None if MariaDB has refused it, and the transaction goes on."""
         layout = next(iter(query.layouts.values()))
         self._check_cancelled()
+        prefix = self.short_prefix(layout)
         if lock:
             self.whole.use(self.shard)
             self._has_locks_in.add(layout.table.id)
-        with self._labelled(self.prefix(layout)) as prefix:
-            (reply,) = yield from self.requesting([prefix + text + lock], Effect.READS, check)
+            with self._labelled(prefix) as labelled:
+                (reply,) = yield from self.requesting([labelled + text + lock], Effect.READS, check)
+        else:
+            (reply,) = yield from self.requesting([prefix * self.alone + text], Effect.READS, check)
         if reply.error is None:
             return reply.rows
         self._raise_unless_refused(reply.error)

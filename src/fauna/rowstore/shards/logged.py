@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from typing import Final
 
 from fauna.rowstore.layout import Layout
 from fauna.rowstore.server import Effect, Reply, ShardServer, checked
 from fauna.rowstore.shards.redo_log import Batch, RedoLog
 from fauna.rowstore.shards.redo_rows import CONTROL
-from fauna.rowstore.statements import Transaction
+from fauna.rowstore.statements import FIXED, Transaction
 from fauna.rowstore.steps import Steps
 
 _FOR_RECOVERY: Final = {"max_statement_time": 0, "innodb_snapshot_isolation": 0, "innodb_lock_wait_timeout": 50}
-_OF_ONE_STATEMENT: Final = ("innodb_snapshot_isolation", "max_statement_time")
+_SNAPSHOT_CHECK: Final = "innodb_snapshot_isolation"  # MariaDB 10.11 loses a session's OFF after any SET STATEMENT of it
 
 
 class LoggedTransaction(Transaction):
@@ -28,13 +29,15 @@ class LoggedTransaction(Transaction):
         self.redo.add(self._applied, Batch(prefix, [*statements], affected))
 
     def short_prefix(self, layout: Layout) -> str:
-        """Return the prefix of a write by key, which must be the next request, and leave its other settings to the connection.
+        """Return the prefix of a statement that locks rows by key, and leave its other settings to the connection.
 
-        MariaDB would parse them for each statement, and copy them to the binlog."""
-        values = self.settings_for(layout, strict=True)
-        own = [f"{name}={values.pop(name)}" for name in _OF_ONE_STATEMENT]
-        self.server.assume({**values, "sql_safe_updates": 0})
-        return f"SET STATEMENT {', '.join(own)} FOR "
+        MariaDB would parse them for each statement, and copy them to the binlog.  The statement must be the next request; a
+        consistent read may leave the prefix out."""
+        if self.alone:  # the next statement may pass through, which would have to restore them
+            return self.prefix(layout, strict=True)
+        prefix, assignments = _divided(*self.settings_for(layout, strict=True).items())
+        self.server.assume(assignments)
+        return prefix
 
     def rollback_to(self, name: str | None) -> None:
         applied = self._savepoints[self._position(name)].applied
@@ -49,3 +52,11 @@ class LoggedTransaction(Transaction):
         """Do what `control` does, as steps."""
         texts = [each if each.startswith("SET ") else CONTROL + each for each in statements]
         return checked((yield from self.requesting(texts, effect, None)))
+
+
+@lru_cache(maxsize=64)
+def _divided(*settings: tuple[str, object]) -> tuple[str, Mapping[str, str]]:
+    """Return the short prefix, and the connection's assignments by name."""
+    assignments = {name: f"{name}={value}" for name, value in (*FIXED.items(), *settings)}
+    del assignments["sql_big_selects"]  # it is tied to max_join_size; a refused query is planned
+    return f"SET STATEMENT {assignments.pop(_SNAPSHOT_CHECK)} FOR ", assignments

@@ -21,13 +21,16 @@ def marker(gtrid: str) -> str:
 
 
 def storing(shards: Shards, shard: int, gtrid: str, parts: Sequence[bytes], comment: str = "") -> Steps[None]:
-    """Commit the redo rows on a connection of their own."""
-    inserts = [f"{comment}INSERT INTO {REDO} VALUES ('{gtrid}', {number}, X'{part.hex()}')" for number, part in enumerate(parts)]
+    """Commit the redo rows on a connection of their own. A variable keeps them out of the annotation, which has the stamp."""
+    inserts = [
+        (f"SET @part = X'{part.hex()}'", f"{comment}INSERT INTO {REDO} VALUES ('{gtrid}', {number}, @part)")
+        for number, part in enumerate(parts)
+    ]
     with shards.admin_connection(shard) as server:
         if len(inserts) > 1:
-            for statement in ["START TRANSACTION", *inserts]:
-                yield from asking(server, statement, effect=Effect.WRITES)
-        yield from asking(server, COMMIT if len(inserts) > 1 else inserts[0], effect=Effect.AUTOCOMMITS)
+            for statements in [("START TRANSACTION",), *inserts]:
+                yield from asking(server, *statements, effect=Effect.WRITES)
+        yield from asking(server, *((COMMIT,) if len(inserts) > 1 else inserts[0]), effect=Effect.AUTOCOMMITS)
 
 
 def select(gtrid: str) -> str:
