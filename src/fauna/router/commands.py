@@ -12,7 +12,6 @@ from functools import partial
 from typing import Any, Final
 
 from fauna.errors import SqlError
-from fauna.result import Result
 from fauna.router.backend.catalog_version import StaleCatalog
 from fauna.router.backend.session import BackendSession
 from fauna.router.classify import LOCAL, Route
@@ -22,7 +21,7 @@ from fauna.router.loop_bridge import LoopSteps
 from fauna.router.offload import CommandOffloader
 from fauna.router.prepared import NOT_UNDERSTOOD, RouterPrepared, Then
 from fauna.router.session import Forward, RouterSession
-from fauna.router.shards.direct import Start
+from fauna.router.shards.direct import Joined, Outcome, Start
 from fauna.router.verdicts import SlowBinding
 from fauna.session.charset import LONG_BYTES
 from fauna.session.long_planning import LONG_CHARACTERS
@@ -216,10 +215,14 @@ class RouterCommands(CommandPhase):
         self._statements.session.routed = routed
         self._when_ready(route, "", planned)
 
-    def _after_steps(self, otherwise: Callable[[], None], binary: bool, rest: Callable[[], Result | None], blocks: bool) -> None:
-        def send_result(result: Result | None) -> None:
+    def _after_steps(self, otherwise: Callable[[], None], binary: bool, rest: Callable[[], Outcome], blocks: bool) -> None:
+        def send_result(result: Outcome) -> None:
             if result is None:
                 otherwise()
+            elif isinstance(result, Joined):
+                assert self._attempt is not None
+                handler, payload, attempt = self._attempt
+                self._route(handler, payload, attempt + 1)
             else:
                 self._texts.send_result(result, binary=binary)
 
@@ -281,6 +284,8 @@ class RouterCommands(CommandPhase):
         connection = self._connection
         if connection.lost:
             return
+        if last and self._answering is not self._server:  # it has only read, so no commit awaits a replica
+            self._answering.killed = False
         if last and self._server.killed:
             self._server.killed = False
             self._await(self._statements.kills.acknowledged(), lambda _: self.answer(data, last=True))

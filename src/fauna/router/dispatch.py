@@ -20,9 +20,9 @@ def dispatch(statements: RouterSession, route: Route, text: str, *, primary_only
         needs_server = statements.has_unread_outcome or route is STATUS or route.confirms and statements.server.is_unconfirmed
         return _before_local(statements, route) if needs_server else None
     if route.shard >= 0:
-        return (
-            Forward(route, text, statements.at_shard(route.shard)) if statements.is_synced else _to_shard(statements, route, text)
-        )
+        if statements.is_synced_on(route.shard):
+            return Forward(route, text, statements.at_shard(route.shard))
+        return _to_shard(statements, route, text)
     wants_replica = not primary_only and statements.wants_replica(route)
     if statements.is_synced and not wants_replica and not statements.is_switching(False):
         return Forward(route, text)
@@ -38,7 +38,7 @@ async def _before_local(statements: RouterSession, route: Route) -> None:
 
 
 async def _to_shard(statements: RouterSession, route: Route, text: str) -> Forward | None:
-    if await statements.sync():
+    if await statements.sync(route.shard):
         return Forward(route, text, statements.at_shard(route.shard))
     await _before_local(statements, route)
     return None

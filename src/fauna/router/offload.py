@@ -82,9 +82,7 @@ class CommandOffloader:
         session = statements.session
         # Read before the state that they guard
         generations = [(each, each.number()) for each in (session.storage.catalogs, session.asked)]
-        is_plain = (
-            statements.is_synced and not session.transactions.explicit and session.variables.values["read_from"] != "replica"
-        )
+        is_plain = not session.transactions.explicit and session.variables.values["read_from"] != "replica"
         is_plain = is_plain and not session.variables.values["idle_transaction_timeout"]  # only the loop enforces it
         slots = session.current_scope().slots
         if session.security.restricted or not is_plain or slots.shards > SHARDS_MAX:

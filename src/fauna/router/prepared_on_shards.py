@@ -7,17 +7,16 @@ one shard for its arguments. The query is prepared on a shard when an execution 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
 from typing import Any
 
 from fauna.errors import SqlError
-from fauna.result import Result
 from fauna.router.backend.response_parser import PREPARED
 from fauna.router.backend.session import BackendSession, Command
 from fauna.router.classify import Route
 from fauna.router.relay_threads import Relayed
 from fauna.router.session import RouterSession
-from fauna.router.shards.reads import key_of, only_shard_of_prepared, plan_for
+from fauna.router.shards.direct import Outcome
+from fauna.router.shards.reads import key_of, place_of, plan_for
 from fauna.router.verdicts import Arguments
 from fauna.rowstore.steps import Steps
 from fauna.session.charset import LONG_BYTES
@@ -45,14 +44,16 @@ class ShardPrepared:
     def routed(self, number: int, payload: bytes, context: tuple[Any, ...]) -> tuple[Route, str] | None:
         """Return the route and the text for the shard if the execution can pass through."""
         session = self._statements.session
-        if self._contexts.get(number) != context or session.storage.catalog.slots.shards == 1 or session.transactions.explicit:
+        if self._contexts.get(number) != context or session.storage.catalog.slots.shards == 1:
             return None
         params, statement = self._plain_arguments(number, payload), self._local_statements.find(number)
         if params is None or statement is None:
             return None
         prepared = session.prepared.must_get(number, "mysqld_stmt_execute")
-        find_shard = partial(only_shard_of_prepared, session, prepared, params)
-        route, text = self._statements.routed_prepared(prepared.text, Arguments(statement.types, lambda: params), find_shard)
+        place = place_of(session, plan_for(session, prepared, params), [value for _, value in params])
+        if place is None:
+            return None
+        route, text = self._statements.routed_prepared(prepared.text, Arguments(statement.types, lambda: params), lambda: place)
         if not route.passes:
             return None
         self._passed[number] = statement.types, [(sql_type, None) for sql_type, _ in params]
@@ -80,7 +81,7 @@ class ShardPrepared:
             number, backend_id, types, b"", True, key, codes, b"".join([each.to_bytes(4, "little") for each in others])
         ), route
 
-    def direct(self, number: int, payload: bytes) -> Steps[Result | None] | None:
+    def direct(self, number: int, payload: bytes) -> Steps[Outcome] | None:
         """Return the steps of an execution that is a direct statement."""
         try:
             params = self._plain_arguments(number, payload)

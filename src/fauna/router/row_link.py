@@ -327,6 +327,11 @@ class RowLink(Link):
         self.assumed = assignments
         self.settings.note_changed(assignments.keys())
 
+    def unsent_settings(self) -> dict[str, str]:
+        """Return the assignments that must precede a passed-through statement."""
+        current = self.backend.remembered.settings
+        return {name: each for name, each in self.settings.for_pass_through().items() if current.get(name) != each}
+
     def wanted_settings(self) -> Mapping[str, str]:
         return self.settings.for_row_store(self.backend.remembered.settings, in_transaction=self.backend.in_transaction)
 

@@ -39,9 +39,12 @@ from fauna.router.route_cache import Routes
 from fauna.router.row_link import RowLink
 from fauna.router.shards.direct import DirectStatements
 from fauna.router.shards.groups import ShardGroups
-from fauna.router.shards.reads import ShardReaders, only_shard
+from fauna.router.shards.reads import Place, place_of_text
 from fauna.router.verdicts import UNSUPPORTED, Arguments, SlowBinding, Verdicts, admits
 from fauna.rowstore.direct_writes import DirectPlans
+from fauna.rowstore.server import ShardServer
+from fauna.rowstore.shards.connections import ShardConnections
+from fauna.rowstore.shards.transaction import ShardedTransaction
 from fauna.rowstore.statements import Transaction
 from fauna.session import lifecycle
 from fauna.session.charset import LONG_BYTES, UTF8MB4, charset_named
@@ -82,8 +85,8 @@ class Shared(NamedTuple):
     direct_plans: DirectPlans
 
 
-def _first_shard() -> int:
-    return 0
+def _first_shard() -> Place:
+    return Place(0)
 
 
 class RouterSession:
@@ -96,7 +99,7 @@ class RouterSession:
     def __init__(self, session: Session, capabilities: int, shared: Shared) -> None:
         assert session.remote is not None
         self.session = session
-        self._store = session.remote
+        self._store = cast(ShardConnections, session.remote)
         self._link = link = cast(RowLink, session.remote.server)
         self.server = server = link.backend
         self.kills = shared.kills
@@ -106,16 +109,26 @@ class RouterSession:
         self._loop = link.loop
         self._permission = PrivilegeChecker(session)
         self._reader: BackendSession | None = None  # at a replica
-        self._on_shards = ShardReaders(shared.shards, server)
+        self._read_tables: Sequence[Table] = ()  # of a query that passes through in a transaction on several shards
         self._answered = server  # where the last statement passed through
         self._reading: asyncio.Task[None] | None = None
         self._refused: dict[str, str] = {}  # settings that the server does not accept
         self._forwarded = False
         self._has_called = False  # a CALL has passed through, so its procedure may have ended the transaction
-        self._is_synced = False
-        server.capabilities = capabilities
-        server.redact_reply = self._redacted_reply
-        server.leaving = self._leaving
+        self._synced: set[RowLink] = set()
+        self._store.adapt = partial(self._adapt, capabilities)
+        self._adapt(capabilities, link)
+
+    def _adapt(self, capabilities: int, link: ShardServer) -> None:
+        """Make a new link's connection fit for the client's own statements."""
+        server = cast(RowLink, link).backend
+        server.capabilities, server.redact_reply, server.leaving = capabilities, self._redacted_reply, self._leaving
+
+    def _link_to(self, shard: int) -> RowLink:
+        return cast(RowLink, self._store.server_of(shard)) if shard > 0 else self._link
+
+    def _links(self) -> list[RowLink]:
+        return cast(list[RowLink], [*self._store.all_servers()])
 
     # --- routing ---
 
@@ -137,13 +150,13 @@ class RouterSession:
         return self._routed(text, to_any_shard)
 
     def routed_prepared(
-        self, text: str, arguments: Arguments, find_shard: Callable[[], int | None] | None = None
+        self, text: str, arguments: Arguments, find_place: Callable[[], Place | None] | None = None
     ) -> tuple[Route, str]:
         """Route a statement that is being prepared, or one execution whose arguments decide the shard."""
-        return self._routed(text, find_shard is not None, find_shard, arguments)
+        return self._routed(text, find_place is not None, find_place, arguments)
 
     def _routed(
-        self, sent: str, to_any_shard: bool = False, find_shard: Callable[[], int | None] | None = None,
+        self, sent: str, to_any_shard: bool = False, find_place: Callable[[], Place | None] | None = None,
         arguments: Arguments | None = None,
     ) -> tuple[Route, str]:  # fmt: skip
         session = self.session
@@ -160,7 +173,7 @@ class RouterSession:
         if self._is_read_that_may_write(route):
             route = replace(route, command=CALLING_QUERY, is_repeatable=False)
         if to_any_shard and session.storage.catalog.slots.shards > 1:
-            route = self._on_its_shard(route, text, find_shard or partial(only_shard, session, text))
+            route = self._on_its_shard(route, text, find_place or partial(place_of_text, session, text))
         verdict = self._admitting(route, text, arguments)
         if verdict is None:
             return self._shared.routes.variant(route, passes=False), sent
@@ -189,15 +202,14 @@ class RouterSession:
         limit_s: float = min(values["max_execution_time"] / 1000, _TIME_LIMIT_S_MAX)
         return min(limit_s, float(values["max_statement_time"]) or limit_s)
 
-    def _on_its_shard(self, route: Route, text: str, find_shard: Callable[[], int | None]) -> Route:
-        """Add the shard to the route of a query that one shard can answer outside a transaction."""
-        session, shards = self.session, self._shared.shards
-        is_free = session.transactions.autocommit and not (session.transactions.explicit or self._store.holds_table_locks)
-        if not (route.is_repeatable and is_free and self.server.is_unconfirmed) or route.locks or len(text) > LONG_BYTES:
+    def _on_its_shard(self, route: Route, text: str, find_place: Callable[[], Place | None]) -> Route:
+        """Add the shard to the route of a query that one shard can answer."""
+        is_free = route.is_repeatable and self.server.is_unconfirmed and not self._store.holds_table_locks
+        place = find_place() if is_free and not route.locks and len(text) <= LONG_BYTES else None
+        if place is None or not self._shared.shards.is_up(place.shard):
             return route
-        shard = find_shard()
-        is_reachable = shard is not None and shards.is_up(shard) and (self.is_synced or shards.is_up(0))
-        return self._shared.routes.variant(route, shard=shard) if shard is not None and is_reachable else route
+        self._read_tables = place.tables
+        return self._shared.routes.variant(route, shard=place.shard)
 
     def may_pass(self, route: Route, text: str, arguments: Arguments) -> bool:
         """Tell whether an execution of a statement that was prepared for this route may pass through.  Raise SlowBinding."""
@@ -328,9 +340,20 @@ class RouterSession:
         """Run the epilogue for the statement that was begun, if there is one."""
         session = self.session
         statement = session.routed
+        if self._read_tables:
+            self._end_query_in_transaction()
         if statement is not None:
             session.routed = None
             lifecycle.end(session, statement, 1)
+
+    def _end_query_in_transaction(self) -> None:
+        """Note the query's metadata locks, or end the other branches if its own is lost."""
+        tables, self._read_tables = self._read_tables, ()
+        self._forget_aborted()
+        transaction: object = self.session.transactions.current
+        if isinstance(transaction, ShardedTransaction):
+            for table in tables:
+                transaction.pinned.pin(table)
 
     def asked(self, counter: str, times: int = 1) -> None:
         """Count a client's commands.  `counter` is `ASKED` for texts, else the counter of executions."""
@@ -353,14 +376,16 @@ class RouterSession:
 
     def route_kill_to(self, shard: int = 0) -> None:
         """Direct KILL to the statements that are sent to a shard's primary from now on."""
-        self.session.watch.stop_waiting = self._on_shards.stopper(shard) if shard > 0 else self._stop
+        self.session.watch.stop_waiting = self._link_to(shard).stop if shard > 0 else self._stop
 
     def route_kill_to_all_shards(self) -> None:
         self.session.watch.stop_waiting = self._stop_everywhere
 
     def _stop_everywhere(self) -> None:
         self._stop()
-        self._on_shards.stop()
+        for link in self._links():
+            if link is not self._link:
+                link.stop()
 
     def _stop(self) -> None:
         """Stop the running statement on the primary or on a replica.  Any thread may call this."""
@@ -408,56 +433,51 @@ class RouterSession:
 
     @property
     def is_synced(self) -> bool:
-        """Tell whether the backend session has all state that a passed-through statement needs."""
-        return self._is_synced and self._is_in_database
+        return self.is_synced_on(0)
 
-    @property
-    def _is_in_database(self) -> bool:
+    def is_synced_on(self, shard: int) -> bool:
+        """Tell whether a shard's backend session has all state that a passed-through statement needs."""
+        link = self._link_to(shard)
+        return link in self._synced and self._is_in_database(link)
+
+    def _is_in_database(self, link: RowLink) -> bool:
         """Tell whether the backend session is in the client's database, which it cannot enter while that is dropped."""
         database = self.session.database
-        return database is None or database == self.server.remembered.database
+        return database is None or database == link.backend.remembered.database
 
-    async def sync(self) -> bool:
-        """Give the backend session the local one's state. Return False if the server does not accept its settings."""
-        server, link, session = self.server, self._link, self.session
-        remembered, wanted = server.remembered, link.settings.for_pass_through()
-        changes = {name: assignment for name, assignment in wanted.items() if remembered.settings.get(name) != assignment}
-        await self._enter_database()
+    async def sync(self, shard: int = 0) -> bool:
+        """Give a shard's backend session the local one's state. Return False if the server does not accept its settings."""
+        link, session = self._link_to(shard), self.session
+        server, changes = link.backend, link.unsent_settings()
+        await self._enter_database(server)
         if server.backend is None and not server.running and self._shared.accepted.issuperset(changes.values()):
-            remembered.settings |= changes  # the pool sets them on the next connection
+            server.remembered.settings |= changes  # the pool sets them on the next connection
         elif changes or link.has_written:
-            reply = await self._internal(b"\x03SET " + ", ".join([*changes.values(), "last_insert_id=0"]).encode())
+            reply = await _internal(server, b"\x03SET " + ", ".join([*changes.values(), "last_insert_id=0"]).encode())
             if reply[4] == 0xFF:
-                self._refused = wanted
+                self._refused = link.settings.for_pass_through()
                 return False
-            remembered.settings |= changes
+            server.remembered.settings |= changes
             if server.backend is not None:
                 server.backend.end.insert_id = 0  # the ids in the row store's replies are not the client's
             if len(self._shared.accepted) < _ACCEPTED_MAX:
                 self._shared.accepted.update(changes.values())
         link.has_written, self._refused = False, {}
-        if session.transactions.explicit and not session.transactions.is_xa:  # an XA transaction has its own connections
-            transaction = cast(Transaction, session.transactions.for_reading())
+        transactions = session.transactions
+        # An XA transaction has its own connections, and a branch on one of several shards has begun before.
+        if transactions.explicit and not transactions.is_xa and not self._store.is_sharded:
+            transaction = cast(Transaction, transactions.for_reading())
             if unsent := transaction.unsent():
-                transaction.sent(replies_of(await self._internal(b"\x03" + ";".join(unsent).encode()), server.deprecate_eof))
-        self._is_synced = True
+                transaction.sent(replies_of(await _internal(server, b"\x03" + ";".join(unsent).encode()), server.deprecate_eof))
+        self._synced.add(link)
         return True
 
-    async def _internal(self, payload: bytes) -> bytes:
-        """Run a command of the router's own, which leaves the statement's catalog version for the command that follows."""
-        server = self.server
-        version = server.take_catalog_version()
-        try:
-            return await server.whole(payload, READ)
-        finally:
-            server.put_catalog_version(version)
-
-    async def _enter_database(self) -> None:
-        database, server = self.session.database, self.server
+    async def _enter_database(self, server: BackendSession) -> None:
+        database = self.session.database
         if database is None or database == server.remembered.database or self.session.catalog.database(database) is None:
             return
         if server.backend is not None:
-            reply = await self._internal(b"\x02" + database.encode("utf-8", "surrogateescape"))
+            reply = await _internal(server, b"\x02" + database.encode("utf-8", "surrogateescape"))
             if reply[4] == 0xFF or server.backend is None:
                 raise error("BAD_DB", database)
             server.backend.database = database
@@ -465,8 +485,12 @@ class RouterSession:
 
     def at_shard(self, shard: int) -> BackendSession:
         """Return the session for a query on one of several shards.  Its outcome replaces that of any earlier one."""
-        reader = self._on_shards.reader(shard) if shard else self.server
-        reader.leaving = self._leaving
+        link = self._link_to(shard)
+        link.requests += 1
+        reader = link.backend
+        if reader is not self.server:
+            reader.begin_routing()
+            reader.put_catalog_version(self.server.take_catalog_version())
         if self._answered is not reader:
             self._answered.unread = 0
         return reader
@@ -482,11 +506,17 @@ class RouterSession:
         return self._answered
 
     def for_offload(self) -> list[BackendSession | None]:
-        """Return the sessions that a relay thread may use, by shard."""
-        return self._on_shards.for_offload()
+        """Return, for each shard, the session that a relay thread may use: it is idle, and has the client's state."""
+        shards = self._shared.shards
+        if shards.count == 1:
+            return [self.server if self.is_synced and self.server.can_offload else None]
+        return [self._for_offload(self._link_to(shard)) if shards.is_up(shard) else None for shard in range(shards.count)]
+
+    def _for_offload(self, link: RowLink) -> BackendSession | None:
+        return link.backend if link.backend.can_offload and self._is_in_database(link) and not link.unsent_settings() else None
 
     def on_all_shards(self) -> list[BackendSession]:
-        return [self.server, *self._on_shards.sessions()]
+        return [link.backend for link in self._links()]
 
     def wants_replica(self, route: Route) -> bool:
         """Tell whether the client has asked for replica reads, and this is a read outside a transaction and without locks."""
@@ -507,8 +537,7 @@ class RouterSession:
         return reader if is_ready and reader.remembered.database == mine.database else None  # the replica may have lacked it
 
     def leave_replica(self) -> None:
-        """End the sessions on replicas and other shards, whose state is outdated or no longer needed."""
-        self._on_shards.end()
+        """End the session on a replica, whose state is outdated or no longer needed."""
         if self._reader is not None:
             self._reader.end()
             self._reader = None
@@ -589,7 +618,8 @@ class RouterSession:
         """Leave the statement to the local session, which begins and ends it itself. Call `take_outcome` first."""
         session = self.session
         session.routed = session.watch.stop_waiting = None
-        self._is_synced = False
+        self._synced.clear()
+        self._read_tables = ()
         self.server.begin_routing(CHECKED_ATTEMPTS)
         if self._forwarded:
             self._forwarded = False
@@ -625,7 +655,16 @@ class RouterSession:
         """Start over after COM_RESET_CONNECTION."""
         self.server.forget()
         self.leave_replica()
-        self._answered, self._refused, self._is_synced, self._forwarded = self.server, {}, False, False
+        self._answered, self._refused, self._synced, self._forwarded = self.server, {}, set(), False
+
+
+async def _internal(server: BackendSession, payload: bytes) -> bytes:
+    """Run a command of the router's own, which leaves the statement's catalog version for the command that follows."""
+    version = server.take_catalog_version()
+    try:
+        return await server.whole(payload, READ)
+    finally:
+        server.put_catalog_version(version)
 
 
 def _is_query(route: Route) -> bool:

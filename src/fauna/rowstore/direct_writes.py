@@ -8,7 +8,6 @@ It runs in strict mode; if MariaDB refuses it, the planned statement reports the
 from __future__ import annotations
 
 import math
-import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
@@ -36,13 +35,13 @@ from fauna.rowstore.expressions import (
     require,
 )
 from fauna.rowstore.layout import Layout, row_key_of
-from fauna.rowstore.server import Reply
+from fauna.rowstore.server import Reply, counts_of_update
+from fauna.rowstore.statements import SHARED_LOCK
 from fauna.rowstore.values import Codec
 from fauna.sqltypes import INT64_MAX, INTEGERS, Stored, scaled_of
 
 WritePlan = InsertPlan | UpdatePlan | DeletePlan
 _PLANS_MAX: Final = 512
-_NUMBER: Final = re.compile(rb"[0-9]+")
 _CLOCK: Final = "f_now"
 _EXACT_RESULTS: Final = ("FITTING", "INTEGER", "UNSIGNED", "NARROW", "WIDE")
 
@@ -83,10 +82,10 @@ class DirectWrite(NamedTuple):
     parents: Sequence[tuple[Table, str]] = ()
 
     def counts(self, reply: Reply) -> Counts:
-        """Return the counts in MariaDB's reply.  For UPDATE, `affected` depends on the flags of the connection."""
+        """Return the counts in MariaDB's reply."""
         if not self.updates:
             return Counts(reply.affected, 0, reply.affected, reply.affected, self.insert_id)
-        matched, changed, _ = map(int, _NUMBER.findall(reply.info or b"0 0 0"))  # an impossible condition gives no text
+        matched, changed = counts_of_update(reply)
         return Counts(matched if self.found_rows else changed, matched, changed)
 
 
@@ -232,7 +231,7 @@ class _Writer(ExpressionWriter):
                 tests.append(f"{codec.name} = {literal_of(value, codec)}")
             yield (
                 layout.table,
-                f"SELECT ~0 + (COUNT(*) = 0) FROM {layout.name} WHERE {' AND '.join(tests)} LIMIT 1 LOCK IN SHARE MODE",
+                f"SELECT ~0 + (COUNT(*) = 0) FROM {layout.name} WHERE {' AND '.join(tests)} LIMIT 1{SHARED_LOCK}",
             )
 
     # ── operands ──

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from enum import Enum
@@ -19,6 +20,7 @@ COMMIT: Final = "COMMIT AND NO CHAIN NO RELEASE"
 ROLLBACK: Final = "ROLLBACK AND NO CHAIN NO RELEASE"
 WITHOUT_TIME_LIMIT: Final = "SET STATEMENT max_statement_time=0 FOR"
 _INTERRUPTED: Final = 1317
+_NUMBER: Final = re.compile(rb"[0-9]+")
 
 
 class Effect(Enum):
@@ -56,6 +58,12 @@ class Reply(NamedTuple):
     info: bytes = b""
     warnings: Sequence[RawRow] = ()
     insert_id: int = 0
+
+
+def counts_of_update(reply: Reply) -> tuple[int, int]:
+    """Return the matched and the changed rows. Which of them `affected` counts depends on the flags of the connection."""
+    matched, changed, _ = map(int, _NUMBER.findall(reply.info or b"0 0 0"))  # an impossible condition gives no text
+    return matched, changed
 
 
 Pending = Callable[[], list[Reply]]

@@ -297,16 +297,16 @@ class RowStore:
 
     # ── LOCK TABLES ──
 
-    def _all_servers(self) -> Iterable[Server]:
+    def all_servers(self) -> Iterable[Server]:
         return (self.server,)
 
     @property
     def has_lost_locks(self) -> bool:
-        return any(server.has_lost_locks for server in self._all_servers())
+        return any(server.has_lost_locks for server in self.all_servers())
 
     def report_lost_locks(self) -> None:
         """Raise the pending error about lost locks, before work that may use other connections than the one that held them."""
-        for server in self._all_servers():
+        for server in self.all_servers():
             if server.has_lost_locks:
                 server.run(["DO 0"], Effect.READS)
 

@@ -9,7 +9,7 @@ import pymysql
 import pytest
 
 from fauna.rowstore.shards.redo_log import Batch, RedoLog
-from fauna.session.status.session_counters import DIRECT_READS, DIRECT_WRITES
+from fauna.session.status.session_counters import DIRECT_READS, DIRECT_WRITES, PASSED
 from tests.extent import extent
 from tests.generators import direct_writes, distributed
 from tests.harness.statements import errno
@@ -159,6 +159,59 @@ def test_a_direct_read_keeps_the_snapshot_and_locks_as_asked(shards, client, tab
         assert errno(client, f"{read(B)} FOR UPDATE") == 1213
         adding.result()
     assert values(client) == [1, 1, 0]
+
+
+JOINED = "SELECT t.id, t.n, AVG(c.n) FROM t LEFT JOIN c ON c.t = t.id WHERE t.id = {} GROUP BY t.id, t.n".format
+
+
+@pytest.fixture
+def joined(client, table):
+    """Provide a child table, and a plan for `JOINED`, which is no direct read."""
+    run(client, "CREATE TABLE c (t INT, id INT, n INT, PRIMARY KEY (t, id)) PARTITION BY KEY (t)", JOINED(A))
+
+
+@pytest.mark.parametrize("level", ["REPEATABLE READ", "READ COMMITTED"])
+@pytest.mark.parametrize("seed", range(extent(1, 20)))
+def test_a_query_of_one_shard_passes_through_in_a_transaction(shards, client, joined, level, seed):
+    dice = Random(seed)
+    changes = ["BEGIN", "COMMIT", "ROLLBACK", "SAVEPOINT s", "ROLLBACK TO s", "SET autocommit = 0", "SET autocommit = 1",
+               "SET div_precision_increment = 2", "SET div_precision_increment = 4"]  # fmt: skip
+    run(client, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}", "BEGIN")
+    in_transactions = 0
+    with shards.node.connect(database="relay") as other:
+        for step in range(120):
+            key, choice = dice.choice((A, B, C)), dice.random()
+            if choice < 0.15:
+                answer(client, dice.choice(changes))
+            elif choice < 0.5:
+                run(client if choice < 0.35 else other, f"INSERT INTO c VALUES ({key}, {step}, {dice.randrange(99)})")
+            else:
+                before = count(client, PASSED)
+                found = run(client, JOINED(key))
+                in_transactions += (count(client, PASSED) > before) * run(client, "SELECT @@in_transaction")[0][0]
+                assert found == run(client, JOINED(key).replace("WHERE", "WHERE @none IS NULL AND")), step
+    assert in_transactions > 10
+
+
+def test_a_transaction_ends_on_all_shards_when_a_passed_query_loses_its_branch(shards, client, joined):
+    run(client, "BEGIN", ADD(A), ADD(B), JOINED(B))
+    shards.shards[1].slam()
+    shards.shards[1].open_again()
+    assert errno(client, JOINED(B)) == 1213
+    with shards.node.connect(database="relay") as other:
+        run(other, "SET innodb_lock_wait_timeout = 10", ADD(A))
+    run(client, "COMMIT")
+    assert values(client) == [1, 0, 0]
+
+
+def test_ddl_waits_for_a_transaction_whose_query_has_passed_through(shards, client, joined, thread):
+    with shards.node.connect(database="relay") as other:
+        assert run(client, "BEGIN", JOINED(B)) == [(B, 0, None)]
+        altering = thread(run, other, "ALTER TABLE t MODIFY n DECIMAL(5,1)")
+        until(lambda: "LOCK TABLES" in str(shards.shards[1].server.query("SHOW PROCESSLIST")))
+        assert run(client, ADD(C), JOINED(C)) == [(C, 1, None)]
+        run(client, "COMMIT")
+        altering.result()
 
 
 def test_a_single_shard_snapshot_leaves_the_other_shards_alone(shards, client, table):

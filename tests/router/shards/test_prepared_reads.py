@@ -34,7 +34,8 @@ def table(client):
     run(client, "INSERT INTO t (id, name) VALUES " + ", ".join(f"({key}, 'row{key}.')" for key in KEYS))
 
 
-def test_executions_between_changes_of_state(shards, client):
+@pytest.mark.parametrize("query", [QUERY, QUERY.replace("*", "*, UPPER(name)")], ids=["direct in transactions", "never direct"])
+def test_executions_between_changes_of_state(shards, client, query):
     dice, before = Random(1), status(shards, "Com_stmt_execute")
     changes = ["BEGIN", "COMMIT", "ROLLBACK", "UPDATE t SET n = n + 1", "SET time_zone = '+03:00'", "SET time_zone = '+00:00'"]
     with connect(shards.node) as connection:
@@ -48,7 +49,7 @@ def test_executions_between_changes_of_state(shards, client):
             key = dice.choice(KEYS)
             given, name = dice.choice([key] * 5 + [str(key), key + 0.5, None, 999]), dice.choice(["x", "x", f"row{key}."])
             long_data = io.BytesIO(name.encode()) if dice.random() < 0.1 else name
-            assert rows(prepared, QUERY, (given, long_data)) == rows(text, QUERY, (given, name))
+            assert rows(prepared, query, (given, long_data)) == rows(text, query, (given, name))
         assert all(now > then for now, then in zip(status(shards, "Com_stmt_execute"), before, strict=True))
         prepared.close()
         until(lambda: status(shards, "Prepared_stmt_count") == [0, 0, 0])

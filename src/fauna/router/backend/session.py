@@ -273,8 +273,7 @@ class BackendSession:
     def run(self, payload: bytes, command: Command, client: Client, repeatable: bool = False) -> None:
         """Send a command, now or when a connection is available; `client` receives the reply.
 
-        repeatable: the command has no effect, so it fails with StaleCatalog also if the catalog changes while it runs. That
-        does not apply in a transaction, where the reply could be the error that has rolled the transaction back."""
+        repeatable: the command has no effect, so it fails with StaleCatalog also if the catalog changes while it runs."""
         self._begin(payload, command, client, repeatable)
         if command.writes and self._backends.alone:
             self.refused(error("NO_REPLICA"))
@@ -289,7 +288,7 @@ class BackendSession:
             self._run_again()
 
     def _begin(self, payload: bytes, command: Command, client: Client, repeatable: bool) -> None:
-        self._repeatable = repeatable and not self.in_transaction
+        self._repeatable = repeatable
         self._payload = payload
         self._client = client
         self._command = command
@@ -474,6 +473,10 @@ class BackendSession:
                     return True
         if verdict in (DONE, NOT_FORWARDED):
             backend.reader = None
+            if backend.end.error in _ROLLED_BACK and self.in_transaction:
+                backend.end.status &= ~IN_TRANSACTION
+                self.aborts += 1
+                self._stale = error("LOCK_DEADLOCK")
             self._fail_as_stale()
         return True
 
@@ -634,7 +637,7 @@ class BackendSession:
         if self._begun and isinstance(client, Collector):
             client.discard()
             self._begun = False
-        if self._stale is not None:
+        if self._stale is not None:  # a lost transaction is reported by the next attempt
             self._fail_as_stale()
         elif self._begun and not self._wants_file:
             self.running = False

@@ -24,7 +24,7 @@ from fauna.router.backend.session import COMMIT, READ, ROLLBACK, WRITE
 from fauna.router.classify import Route
 from fauna.router.shards import direct_reads
 from fauna.router.shards.groups import ShardGroups
-from fauna.router.shards.reads import plan_for
+from fauna.router.shards.reads import Place, place_in, plan_for
 from fauna.rowstore.direct_writes import DirectPlan, DirectPlans, DirectWrite, Execution, WritePlan
 from fauna.rowstore.expressions import NotPushable, require
 from fauna.rowstore.shards.connections import ShardConnections
@@ -43,7 +43,13 @@ from fauna.session.status.session_counters import DIRECT_READS, DIRECT_WRITES
 from fauna.shard.memory_rows import MemoryRows
 from fauna.sqltypes import MustMove, Stored
 
-Start = Callable[[], Steps[Result | None] | None]
+
+class Joined:
+    """The outcome of steps that have made the transaction ready for a query to pass through; it must be routed again."""
+
+
+Outcome = Result | Joined | None
+Start = Callable[[], Steps[Outcome] | None]
 """A function that begins a statement and returns its steps, or None.  If the steps return None, nothing was done either."""
 _ENDINGS: Final = (ast.Commit(), ast.Rollback())
 _DEADLOCK: Final = 1213
@@ -72,7 +78,7 @@ class DirectStatements:
             is_listed = route.command is WRITE or route.command is READ and bool(route.relations)
         return is_listed and not route.passes and self._shards.count > 1
 
-    def of_text(self, text: str, several: bool) -> Steps[Result | None] | None:
+    def of_text(self, text: str, several: bool) -> Steps[Outcome] | None:
         """Begin a text, as a `Start` does.  several: the client may send more than one statement in a text."""
         session = self._session
         if len(text) <= WORDS_CHARACTERS_MAX and (words := of_words(text)) in _ENDINGS:
@@ -87,7 +93,7 @@ class DirectStatements:
         plan = session.instance.plans.find(normalized.digest, scope.key, normalized)
         return self._run(plan, texts[0], None, normalized.literals, normalized.digest)
 
-    def of_prepared(self, statement: PreparedStatement, params: Params) -> Steps[Result | None] | None:
+    def of_prepared(self, statement: PreparedStatement, params: Params) -> Steps[Outcome] | None:
         """Begin an execution, as a `Start` does."""
         if statement.statement in _ENDINGS:
             return self._end(statement.statement, statement.text, prepared=True)
@@ -119,11 +125,11 @@ class DirectStatements:
         running.is_unsent = True
         return running
 
-    def _running(self, running: Statement, steps: Steps[Result | None], *, prepared: bool) -> Steps[Result | None]:
+    def _running(self, running: Statement, steps: Steps[Outcome], *, prepared: bool) -> Steps[Outcome]:
         session = self._session
         try:
             result = yield from steps
-            running.retried = result is None
+            running.retried = not isinstance(result, Result)
             return result
         except Exception as problem:  # noqa: BLE001 (raised again)
             yield MAY_BLOCK
@@ -137,7 +143,7 @@ class DirectStatements:
 
     # ── COMMIT and ROLLBACK ──
 
-    def _end(self, statement: ast.Statement, text: str, *, prepared: bool) -> Steps[Result | None] | None:
+    def _end(self, statement: ast.Statement, text: str, *, prepared: bool) -> Steps[Outcome] | None:
         session = self._session
         transaction: object = session.transactions.current
         if not (self._is_ordinary and isinstance(transaction, ShardedTransaction)):
@@ -146,7 +152,7 @@ class DirectStatements:
             return None
         return self._running(self._begin(text, ()), self._ending(statement, transaction), prepared=prepared)
 
-    def _ending(self, statement: ast.Statement, transaction: ShardedTransaction) -> Steps[Result | None]:
+    def _ending(self, statement: ast.Statement, transaction: ShardedTransaction) -> Steps[Outcome]:
         yield from transaction.committing() if isinstance(statement, ast.Commit) else transaction.ending("ROLLBACK")
         self._session.statement.inline = False  # nothing is left that could block
         return cast(Result, dispatch.run(self._session, statement))
@@ -155,10 +161,10 @@ class DirectStatements:
 
     def _run(
         self, plan: Plan | None, text: str, params: Params | None, args: Sequence[Stored], digest: str
-    ) -> Steps[Result | None] | None:
+    ) -> Steps[Outcome] | None:
         """Begin a read or a write.  params: None for the text protocol."""
         session = self._session
-        start: Callable[[], Steps[Result | None]]
+        start: Callable[[], Steps[Outcome]]
         if isinstance(plan, QueryPlan) and direct_reads.is_plain(plan):
             start = partial(self._read, plan, args)
         elif plan is not None and (direct := self._plans.find(plan)) is not None and not session.transactions.is_read_only:
@@ -200,15 +206,20 @@ class DirectStatements:
 
         return check
 
-    def _read(self, plan: QueryPlan, args: Sequence[Stored]) -> Steps[Result | None]:
+    def _read(self, plan: QueryPlan, args: Sequence[Stored]) -> Steps[Outcome]:
         """Return the steps; raise one of `_LEFT_TO_SESSION` if the session has to run the plan."""
-        context = self._session.new_context(storing=False)
-        read = direct_reads.direct_read(self._session, plan, args)
+        session = self._session
+        transaction = cast("ShardedTransaction | None", session.transactions.for_reading())
+        if transaction is not None and (place := place_in(session, transaction, plan, args)) is not None:
+            require(self._shards.is_up(place.shard) and not transaction.is_ready_for(*place))
+            return _joining(transaction, place)
+        context = session.new_context(storing=False)
+        read = direct_reads.direct_read(session, plan, args)
         require(not context.warnings_count and all(map(self._shards.is_up, read.shards)))
         require(not any(map(self._store.is_changing, read.tables)))
         return self._reading(plan, read)
 
-    def _reading(self, plan: QueryPlan, read: direct_reads.DirectRead) -> Steps[Result | None]:
+    def _reading(self, plan: QueryPlan, read: direct_reads.DirectRead) -> Steps[Outcome]:
         session, rows = self._session, None
         try:
             rows = yield from direct_reads.reading(session, read, self._catalog_check())
@@ -224,7 +235,7 @@ class DirectStatements:
         session.status_counters.count("Com_select")
         return run_plans.result_of(session, plan, MemoryRows(rows), session.diagnostics.context, read.args)
 
-    def _write(self, direct: DirectPlan, args: Sequence[Stored]) -> Steps[Result | None]:
+    def _write(self, direct: DirectPlan, args: Sequence[Stored]) -> Steps[Outcome]:
         """Return the steps; raise one of `_LEFT_TO_SESSION` if the session has to run the plan."""
         session, plan = self._session, direct.plan
         require(not self._store.is_changing(plan.table))
@@ -251,7 +262,7 @@ class DirectStatements:
         ((value,),) = session.instance.means.without_tables.query(query.sql, params, inline=True, watch=session.watch)
         return value
 
-    def _writing(self, plan: WritePlan, write: DirectWrite) -> Steps[Result | None]:
+    def _writing(self, plan: WritePlan, write: DirectWrite) -> Steps[Outcome]:
         session = self._session
         transaction = cast(ShardedTransaction, session.transactions.for_writing())
         counts: Counts | None = None
@@ -272,3 +283,7 @@ class DirectStatements:
         if isinstance(plan, InsertPlan):
             return run_plans.inserted(session, plan, context, counts, False)
         return run_plans.changed(session, plan, context, counts)
+
+
+def _joining(transaction: ShardedTransaction, place: Place) -> Steps[Outcome]:
+    return Joined() if (yield from transaction.joining(*place)) else None

@@ -53,6 +53,11 @@ def is_plain(plan: QueryPlan) -> bool:
     return is_simple and bool(plan.tables) and plan.statement.is_pure and not plan.statement.reads_past
 
 
+def is_pushed(plan: QueryPlan) -> bool:
+    """Tell whether a direct read can answer the query when one shard has all its rows."""
+    return plan.statement.typed is not None and pushed_query(plan.statement.typed, sharded=True) is not None
+
+
 def direct_read(session: State, plan: QueryPlan, args: Sequence[Stored]) -> DirectRead:
     """Return the requests of an execution, or raise NotPushable.  Converting a constant may warn, or raise its own error."""
     transactions = session.transactions
@@ -74,7 +79,8 @@ def direct_read(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Dire
         raise NotPushable
     if lock:  # of one row that no other shard has
         require(transaction is not None and not transactions.is_read_only and merge is None and query.is_point)
-        require([layout.table.placement != "BROADCAST" for layout in query.layouts.values()] == [True])
+        only, *others = query.layouts.values()
+        require(not others and only.table.placement != "BROADCAST")
     evaluate = partial(session.instance.means.without_tables.query, inline=True, watch=session.watch)
     text = query.text(statement.params.build(args, session.supply), evaluate)
     return DirectRead(transaction, query, text, lock, shards, merge, args)
@@ -103,7 +109,7 @@ def _in_transaction(
             return None
     elif not (yield from transaction.covering(read.shards, read.tables)):
         return None
-    branches = [transaction.reader(shard).branch for shard in read.shards]
+    branches = [transaction.branch(shard) for shard in read.shards]
     requests = all_of([branch.reading_directly(read.query, read.text, read.lock, check) for branch in branches])
     if len(branches) > 1:
         requests = _stopped_together(session, requests, [branch.server.stop for branch in branches])

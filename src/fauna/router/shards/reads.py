@@ -1,23 +1,24 @@
 """Queries that pass through to the one shard that has all their rows.
 
 The first execution of a query is planned. Its cached plan then names the shard for the literals of later ones. Writes and
-statements in transactions never pass through, because a commit must check the shards that it has used; see `direct`.
+locking reads never pass through, because a commit must check the shards that it has used; see `direct`. In a transaction, a
+query passes through on its branch's connection, unless it is a direct read, which needs none of the session's settings there.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
+from fauna.catalog.schema import Table
 from fauna.errors import SqlError
 from fauna.parser.normalize import normalize
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.steps import OnOneShard, to_read
-from fauna.router.backend.session import BackendSession
-from fauna.router.backend.session_state import BackendSessionState
 from fauna.router.relay_threads import NO_KEY
-from fauna.router.row_link import Link
-from fauna.router.shards.groups import ShardGroups
+from fauna.router.shards import direct_reads
+from fauna.rowstore.shards.transaction import READING_CONSISTENTLY, ShardedTransaction
 from fauna.session.long_planning import own_context
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.state import State
@@ -25,17 +26,44 @@ from fauna.sql.distribute.shard_pruning import first, integer_key, nowhere
 from fauna.sqltypes import MustMove, SqlType, Stored
 
 
-def only_shard(session: State, text: str) -> int | None:
-    """Return the shard that has all rows of a query, if a cached plan says so."""
+class Place(NamedTuple):
+    """The shard that has all rows of a query and, in a transaction, the tables whose metadata locks it takes there."""
+
+    shard: int
+    tables: Sequence[Table] = ()
+
+
+def place_of_text(session: State, text: str) -> Place | None:
+    """Return the place to which a query may be sent now, if a cached plan says so."""
     scope = session.current_scope()
     normalized = normalize(text, scope.flags)
-    plan = session.instance.plans.find(normalized.digest, scope.key, normalized) if normalized is not None else None
-    return _shard_of(session, plan, normalized.literals) if normalized is not None else None
+    if normalized is None:
+        return None
+    return place_of(session, session.instance.plans.find(normalized.digest, scope.key, normalized), normalized.literals)
 
 
-def only_shard_of_prepared(session: State, statement: PreparedStatement, params: Sequence[tuple[SqlType, Stored]]) -> int | None:
-    """Do the same for an execution, by the statement's plan for arguments of these types."""
-    return _shard_of(session, plan_for(session, statement, params), [value for _, value in params])
+def place_of(session: State, plan: Plan | None, args: Sequence[Stored]) -> Place | None:
+    """Do the same for an execution of a plan."""
+    transactions = session.transactions
+    if transactions.autocommit and not transactions.explicit:
+        step = _step(session, plan, args)
+        return Place(step.shard) if step is not None else None
+    transaction: object = transactions.current
+    if not isinstance(transaction, ShardedTransaction):
+        return None
+    place = place_in(session, transaction, plan, args)
+    return place if place is not None and transaction.is_ready_for(*place) else None
+
+
+def place_in(session: State, transaction: ShardedTransaction, plan: Plan | None, args: Sequence[Stored]) -> Place | None:
+    """Return the place of a query in a transaction, whose branch there may have yet to begin."""
+    if not isinstance(plan, QueryPlan) or plan.locking or direct_reads.is_pushed(plan) or not direct_reads.is_plain(plan):
+        return None
+    step = _step(session, plan, args) if transaction.isolation in READING_CONSISTENTLY else None
+    tables = [table for name in plan.tables if (table := session.scope.catalog.table_by_id(int(name[1:]))) is not None]
+    if step is None or len(tables) < len(plan.tables) or any(map(transaction.store.is_changing, tables)):
+        return None
+    return Place(transaction.placed_on(step).shard, tables)
 
 
 def plan_for(session: State, statement: PreparedStatement, params: Sequence[tuple[SqlType, Stored]]) -> Plan | None:
@@ -53,7 +81,7 @@ def key_of(session: State, plan: Plan | None) -> int | None:
     return key.argument if key is not None and key.owners is session.scope.slots.owners else None
 
 
-def _shard_of(session: State, plan: Plan | None, args: Sequence[Stored]) -> int | None:
+def _step(session: State, plan: Plan | None, args: Sequence[Stored]) -> OnOneShard | None:
     if not isinstance(plan, QueryPlan) or plan.count is not None:
         return None
     try:
@@ -61,54 +89,4 @@ def _shard_of(session: State, plan: Plan | None, args: Sequence[Stored]) -> int 
             step = to_read(plan.distribution, args, session.supply, session.scope.slots.shards)
     except SqlError, MustMove:
         return None
-    return step.shard if isinstance(step, OnOneShard) else None
-
-
-class ShardReaders:
-    """A client's backend sessions for such queries on the shards other than the first."""
-
-    def __init__(self, shards: ShardGroups, first: BackendSession) -> None:
-        self._shards = shards
-        self._first = first
-        self._links: dict[int, Link] = {}
-
-    def reader(self, shard: int) -> BackendSession:
-        """Return a session that has the state of the one on shard 0, and the catalog version of its statement."""
-        link, mine = self._links.get(shard), self._first.remembered
-        if link is None or link.is_retired or link.backend.ended or not _has_state(link.backend.remembered, mine):
-            if link is not None:
-                link.backend.end()
-            link = self._links[shard] = Link(self._shards.groups[shard].target, {})
-            link.backend.capabilities = self._first.capabilities
-            link.backend.remembered = BackendSessionState(mine.database, dict(mine.settings))
-        link.backend.killed = False
-        link.backend.begin_routing()
-        link.backend.put_catalog_version(self._first.take_catalog_version())
-        return link.backend
-
-    def sessions(self) -> list[BackendSession]:
-        return [link.backend for link in self._links.values()]
-
-    def for_offload(self) -> list[BackendSession | None]:
-        """Return, for each shard, the session that a relay thread may use: it is idle, and has the client's state."""
-        links, mine = [self._links.get(shard) for shard in range(1, self._shards.count)], self._first.remembered
-        sessions = [self._first, *[link.backend if link is not None and not link.is_retired else None for link in links]]
-        return [
-            each if each is not None and each.can_offload and _has_state(each.remembered, mine) else None for each in sessions
-        ]
-
-    def stop(self) -> None:
-        """Stop the running statement on any of these shards.  Any thread may call this."""
-        for link in [*self._links.values()]:
-            link.stop()
-
-    def stopper(self, shard: int) -> Callable[[], None]:
-        return self._links[shard].stop
-
-    def end(self) -> None:
-        while self._links:
-            self._links.popitem()[1].backend.end()
-
-
-def _has_state(state: BackendSessionState, wanted: BackendSessionState) -> bool:
-    return state.database == wanted.database and state.settings == wanted.settings
+    return step if isinstance(step, OnOneShard) else None

@@ -277,7 +277,7 @@ class Branch(LoggedTransaction):
         self.whole.use(self.shard)
         self._locked.pop(layout.table.id, None)
         replies = super().send(layout, statements, strict=strict)
-        self.log(layout, statements, sum([reply.affected for reply in replies]), strict=strict)
+        self.log(layout, statements, replies, strict=strict)
         self.whole.moves.note(layout.table, self.shard, statements)
         self.whole.must_fit()
         is_copy = layout.table.placement == "BROADCAST" and self.shard > 0
@@ -324,7 +324,7 @@ class Branch(LoggedTransaction):
         # A row that the statement has not changed may be unlocked, and differ when recovery runs.
         if counts.changed and not self.has_committed:
             self.changes_count += counts.changed
-            self.log(layout, [write.text], counts.changed, strict=True)
+            self.log(layout, [write.text], [reply], strict=True)
             self.whole.moves.note(layout.table, self.shard, [write.text])
         return counts
 

@@ -53,6 +53,7 @@ class ShardConnections(RowStore):
     own_aborts  the number of transactions that the query node has rolled back in the middle of a statement
     barred      the shards whose barrier the running query holds
     needs_all_shards  the next snapshot must cover all shards, because the last one had too few
+    adapt       is given each further connection that outlasts a transaction
     """
 
     def __init__(self, connect: Callable[[int], ShardServer], engines: Engines, session: SessionView, node: Coordination) -> None:
@@ -60,6 +61,7 @@ class ShardConnections(RowStore):
         self.own_aborts = 0
         self.barred: frozenset[int] = frozenset()
         self.needs_all_shards = False
+        self.adapt: Callable[[ShardServer], None] = lambda server: None
         self._connect = connect
         self._servers = {0: connect(0)}
         self._ordinary: dict[int, ShardServer] = {}  # the session's connections, during an XA transaction
@@ -68,6 +70,8 @@ class ShardConnections(RowStore):
     def server_of(self, shard: int) -> ShardServer:
         if shard not in self._servers or self._servers[shard].is_retired:
             self._servers[shard] = self._connect(shard)
+            if not self.is_in_xa:
+                self.adapt(self._servers[shard])
         return self._servers[shard]
 
     @property
@@ -122,7 +126,7 @@ class ShardConnections(RowStore):
 
     # ── LOCK TABLES ──
 
-    def _all_servers(self) -> Iterable[Server]:
+    def all_servers(self) -> Iterable[Server]:
         return [*self._servers.values(), *self._ordinary.values()]
 
     def lock_tables(self, locks: Sequence[str], timeout_s: float) -> None:

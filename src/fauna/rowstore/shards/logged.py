@@ -7,7 +7,7 @@ from functools import lru_cache
 from typing import Final
 
 from fauna.rowstore.layout import Layout
-from fauna.rowstore.server import Effect, Reply, ShardServer, checked
+from fauna.rowstore.server import Effect, Reply, ShardServer, checked, counts_of_update
 from fauna.rowstore.shards.redo_log import Batch, RedoLog
 from fauna.rowstore.shards.redo_rows import CONTROL
 from fauna.rowstore.statements import FIXED, Transaction
@@ -24,7 +24,12 @@ class LoggedTransaction(Transaction):
     server: ShardServer
     redo: RedoLog
 
-    def log(self, layout: Layout, statements: Sequence[str], affected: int, *, strict: bool) -> None:
+    def log(self, layout: Layout, statements: Sequence[str], replies: Sequence[Reply], *, strict: bool) -> None:
+        """Add writes, with the count that recovery's connection gets for them whatever the client's flags are."""
+        affected = sum([
+            counts_of_update(reply)[1] if text.startswith("UPDATE") else reply.affected
+            for text, reply in zip(statements, replies, strict=True)
+        ])  # fmt: skip
         prefix = self.prefix(layout, statements, strict=strict, **_FOR_RECOVERY)
         self.redo.add(self._applied, Batch(prefix, [*statements], affected))
 

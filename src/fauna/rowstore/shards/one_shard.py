@@ -98,7 +98,7 @@ class OneShardTransaction(LoggedTransaction):
     def send(self, layout: Layout, statements: Sequence[str], *, strict: bool) -> list[Reply]:
         replies = super().send(layout, statements, strict=strict)
         if self._is_xa:
-            self.log(layout, statements, sum([reply.affected for reply in replies]), strict=strict)
+            self.log(layout, statements, replies, strict=strict)
             self._written[layout.table.id] = layout.table
         if self._parents:
             self._await_parents(layout)

@@ -82,7 +82,7 @@ class ShardedTransaction:
 
     # ── branches ──
 
-    def _branch(self, shard: int) -> Branch:
+    def branch(self, shard: int) -> Branch:
         branch = self._branches.get(shard)
         if branch is None:
             if self._ended:
@@ -97,13 +97,13 @@ class ShardedTransaction:
         return branch
 
     def all_branches(self) -> Sequence[Branch]:
-        return [self._branch(shard) for shard in range(self.store.planned_catalog.slots.shards)]
+        return [self.branch(shard) for shard in range(self.store.planned_catalog.slots.shards)]
 
     def reader(self, shard: int) -> BranchStatements:
-        return self._branch(shard).reader(shard)
+        return self.branch(shard).reader(shard)
 
     def writer(self, shard: int) -> BranchStatements:
-        return self._branch(shard).writer(shard)
+        return self.branch(shard).writer(shard)
 
     def _complete(self, steps: Steps[object]) -> None:
         self.store.server.complete(steps)
@@ -168,13 +168,14 @@ class ShardedTransaction:
         if self.expected is not None and not self.alone:
             self.store.needs_all_shards = True
             raise self.abort(error("ROLLED_BACK_ON_SHARDS", "it read a second shard, with single_shard_snapshots on"))
-        self._branch(shard).control("DO 0")  # if it is still down, its error says so
+        self.branch(shard).control("DO 0")  # if it is still down, its error says so
         raise self.abort(error("SNAPSHOT_LACKS_SHARD", shard))
 
     def placed(self, step: ReadStep) -> ReadStep:
         """Read copies on a shard that is in use anyway, and choose the shards of the snapshot that the query may open."""
-        if not isinstance(step, OnOneShard) or self.alone:
-            return step
+        return self.placed_on(step) if isinstance(step, OnOneShard) and not self.alone else step
+
+    def placed_on(self, step: OnOneShard) -> OnOneShard:
         if step.is_any:
             homes = [each for each in (*self._read_first, *self._used) if self._snapshot is None or each in self._snapshot]
             if not homes:
@@ -187,13 +188,26 @@ class ShardedTransaction:
 
     def covering(self, shards: Sequence[int], tables: Sequence[Table]) -> Steps[bool]:
         """Open the snapshot for a query, and tell whether these shards can answer it with any of their indexes."""
+        if self._snapshot is None and self.isolation is Isolation.REPEATABLE_READ:
+            yield from self._opening_snapshot(shards[0])
+        return self._covers(shards, tables)
+
+    def _covers(self, shards: Sequence[int], tables: Sequence[Table]) -> bool:
         if self.isolation is not Isolation.REPEATABLE_READ:
             return True
-        if self._snapshot is None:
-            yield from self._opening_snapshot(shards[0])
         if self._slots_version != self.store.planned_catalog.slots.version or not set(shards) <= set(self._snapshot or ()):
             return False
         return all(self.indexes_before_snapshot(table) is None for table in tables)
+
+    def joining(self, shard: int, tables: Sequence[Table]) -> Steps[bool]:
+        """Open the snapshot and begin the branch, and return `is_ready_for`."""
+        if (yield from self.covering((shard,), tables)) and not self.branch(shard).begun:
+            yield from self.branch(shard).controlling("DO 0")
+        return self.is_ready_for(shard, tables)
+
+    def is_ready_for(self, shard: int, tables: Sequence[Table]) -> bool:
+        """Tell whether a client's own text of a consistent read may run on the branch's connection."""
+        return self.is_open and shard in self._branches and self._branches[shard].begun and self._covers((shard,), tables)
 
     def open_snapshot(self, inline: bool = False, needed: int | None = None) -> None:
         if self._snapshot is None and self.isolation is Isolation.REPEATABLE_READ:
@@ -205,7 +219,7 @@ class ShardedTransaction:
         self.store.needs_all_shards &= self.alone
         shards = self.shards_to_read(self.expected, needed)
         if len(shards) > 1 or needed is None:
-            branches = [self._branch(shard) for shard in shards]
+            branches = [self.branch(shard) for shard in shards]
 
             def opening() -> Steps[bool]:
                 yield from all_of([each.controlling(f"SELECT id FROM {BARRIER} LIMIT 1") for each in branches])
@@ -262,7 +276,7 @@ class ShardedTransaction:
     def also_reading(self, shards: Sequence[int]) -> AbstractContextManager[None]:
         if not shards or self.reads_with_locks or self.isolation is Isolation.SERIALIZABLE:  # locks are taken in shard order
             return nullcontext()
-        return self.parallel.also_on([self._branch(shard) for shard in shards[: SHARDS_AT_ONCE - 1]])
+        return self.parallel.also_on([self.branch(shard) for shard in shards[: SHARDS_AT_ONCE - 1]])
 
     def lock_definitions(self, names: Collection[str]) -> None:
         """Do nothing: on several shards, no table is rebuilt beside writers."""
@@ -325,7 +339,7 @@ class ShardedTransaction:
         """Run a direct write as a whole statement, and commit if the transaction is that statement's own.
 
         Return None if MariaDB has refused it; nothing is changed then. `check` is as in `Server.run`."""
-        recovery, branch = self.node.recovery, self._branch(write.shard)
+        recovery, branch = self.node.recovery, self.branch(write.shard)
         if write.shard not in recovery.generations:
             yield MAY_BLOCK
         self.use(write.shard)
