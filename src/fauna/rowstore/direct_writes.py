@@ -9,19 +9,22 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterator, Sequence
-from typing import Final, NamedTuple
+from functools import partial
+from typing import Final, NamedTuple, Protocol
 
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.schema import Column, Table, is_reserved
 from fauna.catalog.values import format_scaled
+from fauna.errors import FaunaError
 from fauna.execute.engine import COMPILER
 from fauna.execute.run import Counts
 from fauna.ir import operations as ops
 from fauna.ir.expressions import BoundSelect, ColumnRef, Const, Op, OutputColumn, SessionValue, Slot, Typed, conjuncts
 from fauna.ir.row_statements import is_on_update
 from fauna.ir.statements import Sets
-from fauna.plan.parameters import BuildOne, ShardStatement, Supply, value_of
+from fauna.plan.parameters import ShardStatement, Supply, value_of
 from fauna.plan.plan import Plan
+from fauna.plan.references import ParentCheck
 from fauna.plan.steps import to_write
 from fauna.plan.writing import DeletePlan, InsertPlan, UpdatePlan
 from fauna.rowstore.expressions import (
@@ -38,7 +41,7 @@ from fauna.rowstore.layout import Layout, row_key_of
 from fauna.rowstore.server import Reply, counts_of_update
 from fauna.rowstore.statements import SHARED_LOCK
 from fauna.rowstore.values import Codec
-from fauna.sqltypes import INT64_MAX, INTEGERS, Stored, scaled_of
+from fauna.sqltypes import INT64_MAX, INTEGERS, SqlType, Stored, scaled_of
 
 WritePlan = InsertPlan | UpdatePlan | DeletePlan
 _PLANS_MAX: Final = 512
@@ -89,35 +92,15 @@ class DirectWrite(NamedTuple):
         return Counts(matched if self.found_rows else changed, matched, changed)
 
 
-class DirectPlan:
-    """A plan whose executions may be direct writes, with what they have in common."""
+class DirectPlan(Protocol):
+    """A plan whose executions may be direct writes."""
 
-    def __init__(self, plan: WritePlan) -> None:
-        self.plan = plan
-        self.layout = Layout(plan.table, sharded=True)
-        self.is_point = isinstance(plan, InsertPlan) or (
-            plan.typed is not None and fixes_rows({plan.typed.source.alias: plan.table}, conjuncts(plan.typed.where))
-        )
-        checks = plan.parents if isinstance(plan, InsertPlan) else ()
-        self.parents = [(check, Layout(check.parent, sharded=True)) for check in checks if check.parent is not None]
-        self._sources: dict[int, BuildOne] = {}  # by the id of a node
-        self._queries: dict[int, ShardStatement] = {}
+    @property
+    def plan(self) -> WritePlan: ...
 
     def write(self, execution: Execution) -> DirectWrite:
-        """Return the statement for an execution, or raise NotPushable.  Converting a constant may warn, or raise its own error.
-
-        Recovery may have to repeat a statement of a longer transaction, which therefore must name its row by a unique key."""
-        require(execution.alone or self.is_point)
-        return _Writer(self, execution).write()
-
-    def value(self, node: Typed, execution: Execution) -> Stored:
-        if isinstance(node, (Const, Slot, SessionValue)):
-            source = self._sources.get(id(node)) or self._sources.setdefault(id(node), value_of(node))
-            value: Stored = source(execution.args, execution.supply)
-            return value
-        if id(node) not in self._queries:
-            self._queries[id(node)] = COMPILER.statement(BoundSelect((OutputColumn("", "v", node),)))
-        return execution.compute(self._queries[id(node)])
+        """Return the statement for an execution, or raise NotPushable.  Converting a constant may warn or fail."""
+        ...
 
 
 class DirectPlans:
@@ -129,10 +112,18 @@ class DirectPlans:
     def find(self, plan: Plan) -> DirectPlan | None:
         known = self._known.get(id(plan))
         if known is None:
-            is_listed = isinstance(plan, (InsertPlan, UpdatePlan, DeletePlan)) and _is_plain(plan)
-            known = plan, DirectPlan(plan) if is_listed else None  # type: ignore[arg-type]
+            known = plan, _direct(plan)
             self._known.put(id(plan), known)  # keeping the plan keeps its id unique
         return known[1]
+
+
+def _direct(plan: Plan) -> DirectPlan | None:
+    if not isinstance(plan, (InsertPlan, UpdatePlan, DeletePlan)) or not _is_plain(plan):
+        return None
+    try:
+        return _Insert(plan) if isinstance(plan, InsertPlan) else _Change(plan)
+    except NotPushable, FaunaError:
+        return None
 
 
 def _is_plain(plan: WritePlan) -> bool:
@@ -162,83 +153,10 @@ def _keeps_keys(table: Table, sets: Sets) -> bool:
     return not any(column.auto_increment or column.name.lower() in keyed for column, _ in sets)
 
 
-class _Writer(ExpressionWriter):
-    """The writer of one execution's text."""
+class _Writer(ExpressionWriter[Execution]):
+    """The base class of the writers of a plan's text."""
 
     kinds = ExpressionWriter.kinds | BINARY_KINDS
-
-    def __init__(self, direct: DirectPlan, execution: Execution) -> None:
-        super().__init__()
-        self._direct = direct
-        self._layout = direct.layout
-        self._execution = execution
-        self._assigned: set[str] = set()  # MariaDB would read their new values, and the plan means the old ones
-
-    def write(self) -> DirectWrite:
-        plan, layout, execution = self._direct.plan, self._layout, self._execution
-        if isinstance(plan, InsertPlan):
-            return self._insert(plan)
-        shard, *others = to_write(plan, execution.args, execution.supply, execution.shards).shards
-        require(not others)
-        assert plan.typed is not None
-        self.layouts[plan.typed.source.alias] = layout
-        where = f" WHERE {self._condition(plan.typed.where)}" if plan.typed.where is not None else ""
-        if isinstance(plan, DeletePlan):
-            return DirectWrite(shard, layout, f"DELETE FROM {layout.name}{where}")
-        text = f"UPDATE {layout.name} SET {self._assignments(plan.typed.sets)}{where}"
-        return DirectWrite(shard, layout, text, True, execution.found_rows)
-
-    def _insert(self, plan: InsertPlan) -> DirectWrite:
-        layout, program, place = self._layout, plan.rows[0], plan.place
-        if program.values is not None:
-            row = program.values.build(self._execution.args, self._execution.supply)
-        else:
-            row = [self._value(node) for node in program.nodes]
-        require(len(row) == len(plan.columns))
-        values: list[Stored] = [None] * len(layout.codecs)
-        for column, value in zip(plan.columns, row, strict=True):
-            require(value is not None or column.nullable)  # MariaDB might store a default
-            values[layout.position(column)] = value
-        insert_id = row[plan.auto] if plan.auto >= 0 else 0
-        if type(insert_id) is not int or plan.auto >= 0 and insert_id <= 0:
-            raise NotPushable
-        row_id = self._execution.row_id() if layout.stores_rowid else 0
-        if row_id is None:
-            raise NotPushable
-        if layout.stores_rowid:
-            values[layout.width] = row_key_of(row_id)
-        require(place is None or place.positions or row_id)
-        shard = place.shard_of([row[position] for position in place.positions] or [row_id]) if place is not None else 0
-        require(not any(map(Codec.has_two_codes, layout.codecs, values, strict=False)))
-        require(not layout.has_decomposed_key(dict(enumerate(values))))
-        parents = [*self._parents(values, shard)] if self._execution.checks_parents else []
-        return DirectWrite(shard, layout, layout.insert([layout.row_text(values)]), insert_id=insert_id, parents=parents)
-
-    def _parents(self, values: Sequence[Stored], shard: int) -> Iterator[tuple[Table, str]]:
-        """Yield `DirectWrite.parents` for a new row.  Any copy of a BROADCAST row will do for a shared lock."""
-        own = self._layout
-        for check, layout in self._direct.parents:
-            places = [own.position(own.table.by_name[name]) for name in check.columns]
-            require(set(places) <= set(own.written))
-            key = [values[at] for at in places]
-            if None in key:
-                continue
-            require(layout.table.placement == "BROADCAST" or tuple(check.shards(key) or ()) == (shard,))
-            tests = []
-            for at, column, value in zip(places, check.referenced, key, strict=True):
-                codec = layout.codecs[layout.position(column)]
-                require(codec.ordered and are_alike(codec, own.codecs[at]) and not (column.secret or layout.zoned))
-                tests.append(f"{codec.name} = {literal_of(value, codec)}")
-            yield (
-                layout.table,
-                f"SELECT ~0 + (COUNT(*) = 0) FROM {layout.name} WHERE {' AND '.join(tests)} LIMIT 1{SHARED_LOCK}",
-            )
-
-    # ── operands ──
-
-    def _name(self, alias: str, codec: Codec) -> str:
-        require(codec.name not in self._assigned)
-        return codec.name
 
     def _is_constant(self, node: Typed) -> bool:
         match node:
@@ -248,9 +166,111 @@ class _Writer(ExpressionWriter):
                 return True
         return super()._is_constant(node)
 
-    def _value(self, node: Typed) -> Stored:
+    def _source_of(self, node: Typed) -> Callable[[Execution], Stored]:
         require(self._is_constant(node))
-        return self._direct.value(node, self._execution)
+        if isinstance(node, (Const, Slot, SessionValue)):
+            source = value_of(node)
+            return lambda execution: source(execution.args, execution.supply)
+        query = COMPILER.statement(BoundSelect((OutputColumn("", "v", node),)))
+        return lambda execution: execution.compute(query)
+
+
+class _Parent(NamedTuple):
+    """A foreign key of a new row: the positions of its columns, and the parent's columns.  `query` needs their conditions."""
+
+    check: ParentCheck
+    table: Table
+    places: Sequence[int]
+    codecs: Sequence[Codec] | None  # None if MariaDB would compare them differently
+    query: str
+
+
+class _Insert(_Writer):
+    """An INSERT of one row."""
+
+    def __init__(self, plan: InsertPlan) -> None:
+        super().__init__()
+        self.plan = plan
+        self._layout = layout = Layout(plan.table, sharded=True)
+        self._sources = [self._source_of(node) for node in plan.rows[0].nodes] if plan.rows[0].values is None else []
+        self._places = [layout.position(column) for column in plan.columns]
+        self._required = [layout.position(column) for column in plan.columns if not column.nullable]
+        self._of_sjis = [at for at, codec in enumerate(layout.codecs) if codec.may_refuse]
+        self._parents = [self._parent(check, check.parent) for check in plan.parents if check.parent is not None]
+
+    def _parent(self, check: ParentCheck, table: Table) -> _Parent:
+        own, layout = self._layout, Layout(table, sharded=True)
+        places = [own.position(own.table.by_name[name]) for name in check.columns]
+        codecs = [layout.codecs[layout.position(column)] for column in check.referenced]
+        is_listed = not layout.zoned and all(
+            at in own.written and codec.ordered and are_alike(codec, own.codecs[at]) and not codec.column.secret
+            for at, codec in zip(places, codecs, strict=True)
+        )
+        return _Parent(
+            check, table, places, codecs if is_listed else None, f"SELECT ~0 + (COUNT(*) = 0) FROM {layout.name} WHERE"
+        )
+
+    def write(self, execution: Execution) -> DirectWrite:
+        plan, layout, place, program = self.plan, self._layout, self.plan.place, self.plan.rows[0].values
+        row = [each(execution) for each in self._sources] if program is None else program.build(execution.args, execution.supply)
+        require(len(row) == len(self._places))
+        values: list[Stored] = [None] * len(layout.codecs)
+        for at, value in zip(self._places, row, strict=True):
+            values[at] = value
+        require(None not in [values[at] for at in self._required])  # MariaDB might store a default
+        insert_id = row[plan.auto] if plan.auto >= 0 else 0
+        if type(insert_id) is not int or plan.auto >= 0 and insert_id <= 0:
+            raise NotPushable
+        row_id = execution.row_id() if layout.stores_rowid else 0
+        if row_id is None:
+            raise NotPushable
+        if layout.stores_rowid:
+            values[layout.width] = row_key_of(row_id)
+        require(place is None or place.positions or row_id)
+        shard = place.shard_of([row[position] for position in place.positions] or [row_id]) if place is not None else 0
+        require(not any(layout.codecs[at].has_two_codes(values[at]) for at in self._of_sjis))
+        require(not layout.has_decomposed_key(dict(enumerate(values))))
+        parents = [*self._locks_of_parents(values, shard)] if execution.checks_parents else []
+        return DirectWrite(shard, layout, layout.insert([layout.row_text(values)]), insert_id=insert_id, parents=parents)
+
+    def _locks_of_parents(self, values: Sequence[Stored], shard: int) -> Iterator[tuple[Table, str]]:
+        """Yield `DirectWrite.parents` for a new row.  Any copy of a BROADCAST row will do for a shared lock."""
+        for check, table, places, codecs, query in self._parents:
+            if codecs is None:
+                raise NotPushable
+            key = [values[at] for at in places]
+            if None not in key:
+                require(table.placement == "BROADCAST" or tuple(check.shards(key) or ()) == (shard,))
+                tests = [f"{codec.name} = {literal_of(value, codec)}" for codec, value in zip(codecs, key, strict=True)]
+                yield table, f"{query} {' AND '.join(tests)} LIMIT 1{SHARED_LOCK}"
+
+
+class _Change(_Writer):
+    """An UPDATE or a DELETE."""
+
+    def __init__(self, plan: UpdatePlan | DeletePlan) -> None:
+        super().__init__()
+        assert plan.typed is not None
+        self.plan = plan
+        self._layout = layout = self.layouts[plan.typed.source.alias] = Layout(plan.table, sharded=True)
+        self._is_point = fixes_rows({plan.typed.source.alias: plan.table}, conjuncts(plan.typed.where))
+        self._assigned: set[str] = set()  # MariaDB would read their new values, and the plan means the old ones
+        where = f" WHERE {self._condition(plan.typed.where)}" if plan.typed.where is not None else ""
+        if isinstance(plan, DeletePlan):
+            self._text = self._template(f"DELETE FROM {layout.name}{where}")
+        else:
+            self._text = self._template(f"UPDATE {layout.name} SET {self._assignments(plan.typed.sets)}{where}")
+
+    def write(self, execution: Execution) -> DirectWrite:
+        require(execution.alone or self._is_point)  # recovery may have to repeat a statement of a longer transaction
+        shard, *others = to_write(self.plan, execution.args, execution.supply, execution.shards).shards
+        require(not others)
+        updates = isinstance(self.plan, UpdatePlan)
+        return DirectWrite(shard, self._layout, self._text.filled(execution), updates, execution.found_rows)
+
+    def _name(self, alias: str, codec: Codec) -> str:
+        require(codec.name not in self._assigned)
+        return codec.name
 
     # ── assignments ──
 
@@ -260,28 +280,22 @@ class _Writer(ExpressionWriter):
         texts, unchanged = [], []
         for codec, (_, value) in zip(codecs, sets, strict=True):
             if not is_on_update(value):
-                text, is_same = self._assigned_value(codec, value, compares=bool(stamps))
+                text, is_same = self._assigned_value(codec, value)
                 texts.append(f"{codec.name} = {text}")
                 unchanged.append(is_same)
                 self._assigned.add(codec.name)
         # ON UPDATE CURRENT_TIMESTAMP takes the session's time. These assignments come first, so they see the old row.
         test = " AND ".join(unchanged)
-        stamped = [f"{codec.name} = IF({test}, {codec.name}, {codec.literal(self._value(now))})" for codec, now in stamps]
+        stamped = [f"{codec.name} = IF({test}, {codec.name}, {self._gap(now, codec.literal)})" for codec, now in stamps]
         require(texts and not (stamps and self._layout.zoned))
         return ", ".join([*stamped, *texts])
 
-    def _assigned_value(self, codec: Codec, node: Typed, *, compares: bool) -> tuple[str, str]:
-        """Return a column's new value and, if it is wanted, the condition that the column has that value already."""
-        if not self._is_constant(node):
-            text = self._computed(codec.column, node)
-            return text, f"{codec.name} <=> {text}"
-        value = self._value(node)
-        require(value is not None or codec.column.nullable)
-        require(not (isinstance(value, float) and value == 0 and math.copysign(1, value) < 0))  # it equals 0 only in the engine
-        if not compares or value is None:
-            return codec.literal(value), f"{codec.name} <=> NULL"
-        require(codec.ordered and codec.accepts(value))
-        return codec.literal(value), codec.same(value)
+    def _assigned_value(self, codec: Codec, node: Typed) -> tuple[str, str]:
+        """Return a column's new value, and the condition that the column has that value already."""
+        if self._is_constant(node):
+            return self._gap(node, partial(_new_value, codec)), self._gap(node, partial(_is_same, codec))
+        text = self._computed(codec.column, node)
+        return text, f"{codec.name} <=> {text}"
 
     def _computed(self, column: Column, node: Typed) -> str:
         """Return one exact operation whose result the column takes without rounding.  Any overflow is an error in MariaDB."""
@@ -299,17 +313,30 @@ class _Writer(ExpressionWriter):
     def _operand(self, node: Typed) -> str:
         require(node.type.kind in EXACT_KINDS and not (isinstance(node, Op) and node.extra_scale))
         if self._is_constant(node):
-            value = self._value(node)
-            if not isinstance(value, (int, bytes)) or isinstance(value, bytes) and not node.type.wide:
-                raise NotPushable
-            require(abs(scaled_of(value)) <= INT64_MAX)
-            return f"({format_scaled(scaled_of(value), node.type.scale)})"
+            return self._gap(node, partial(_exact_number, node.type))
         match node:
             case Op(operation=ops.Rescaled(at, scale), args=[ColumnRef() as column]) if at <= scale:
                 node = column
         text, codec = self._column(node)
         require(codec.column.sql_type.kind in EXACT_KINDS)
         return text
+
+
+def _new_value(codec: Codec, value: Stored) -> str:
+    is_negative_zero = isinstance(value, float) and value == 0 and math.copysign(1, value) < 0  # it equals 0 only in the engine
+    require((value is not None or codec.column.nullable) and not is_negative_zero)
+    return codec.literal(value)
+
+
+def _is_same(codec: Codec, value: Stored) -> str:
+    require(value is None or codec.ordered and codec.accepts(value))
+    return f"{codec.name} <=> NULL" if value is None else codec.same(value)
+
+
+def _exact_number(sql_type: SqlType, value: Stored) -> str:
+    if not isinstance(value, (int, bytes)) or isinstance(value, bytes) and not sql_type.wide or abs(scaled_of(value)) > INT64_MAX:
+        raise NotPushable
+    return f"({format_scaled(scaled_of(value), sql_type.scale)})"
 
 
 def _is_unsigned_column(node: Typed) -> bool:

@@ -6,7 +6,8 @@ Numbers are computed as the scaled integers of stored values, so MariaDB's rules
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Final, NamedTuple
 
 from fauna.catalog.schema import Index, Table
@@ -25,6 +26,7 @@ from fauna.rowstore.layout import Layout
 from fauna.rowstore.values import Codec
 from fauna.sqltypes import CHARS, DATETIMES, INTEGERS, Kind, Stored
 
+_GAP: Final = "\0"  # encloses the number of a gap; no name has this character
 _KEY_CHARACTERS_MAX: Final = 255
 _SUMMED_DIGITS_MAX: Final = 30  # leaves room for a sum within DECIMAL's 65 digits
 EXACT_KINDS: Final = INTEGERS | {Kind.DECIMAL}
@@ -47,8 +49,21 @@ class _Column(NamedTuple):
     codec: Codec
 
 
-class ExpressionWriter:
-    """The base class of a statement that is being written.  Its methods raise NotPushable.
+class Template[*Inputs]:
+    """A text whose gaps are filled for each execution.  Filling it raises NotPushable for a value outside the allow-list."""
+
+    def __init__(self, text: str, gaps: Sequence[tuple[Callable[[*Inputs], Stored], Callable[[Stored], str]]]) -> None:
+        self._pieces = text.split(_GAP)
+        self._gaps = [gaps[int(number)] for number in self._pieces[1::2]]
+
+    def filled(self, *inputs: *Inputs) -> str:
+        pieces = self._pieces.copy()
+        pieces[1::2] = [written(value(*inputs)) for value, written in self._gaps]
+        return "".join(pieces)
+
+
+class ExpressionWriter[*Inputs]:
+    """The base class of a statement that is written once for a plan, with gaps for its constants.  Its methods raise NotPushable.
 
     layouts  its tables by alias
     kinds    the types of the columns that it may name
@@ -58,9 +73,18 @@ class ExpressionWriter:
 
     def __init__(self) -> None:
         self.layouts: dict[str, Layout] = {}
+        self._gaps: list[tuple[Callable[[*Inputs], Stored], Callable[[Stored], str]]] = []
 
-    def _value(self, node: Typed) -> Stored:
-        """Return the value of a constant."""
+    def _template(self, text: str) -> Template[*Inputs]:
+        return Template(text, self._gaps)
+
+    def _gap(self, node: Typed, written: Callable[[Stored], str]) -> str:
+        """Return the gap for a constant, whose value `written` turns into text."""
+        self._gaps.append((self._source_of(node), written))
+        return f"{_GAP}{len(self._gaps) - 1}{_GAP}"
+
+    def _source_of(self, node: Typed) -> Callable[[*Inputs], Stored]:
+        """Return the function that computes a constant."""
         raise NotImplementedError
 
     def _name(self, alias: str, codec: Codec) -> str:
@@ -70,7 +94,7 @@ class ExpressionWriter:
 
     def _constant(self, node: Typed, codec: Codec | None) -> str:
         """Return a constant as `literal_of` writes it."""
-        return literal_of(self._value(node), codec)
+        return self._gap(node, partial(literal_of, codec=codec))
 
     def _position(self, node: Typed) -> tuple[Layout, int]:
         """Return a column's table, and its position there or -1."""
@@ -169,8 +193,8 @@ def literal_of(value: Stored, codec: Codec | None) -> str:
     if codec is None:
         require(isinstance(value, int))
         return str(value)
-    require(codec.accepts(value) and not (codec.padded and str(value).endswith(" ")))  # under NOT, an index takes that for equal
-    require(not codec.may_miss(value))
+    is_padded = codec.padded and str(value).endswith(" ")  # under NOT, an index takes that for equal
+    require(codec.accepts(value) and not (is_padded or codec.may_miss(value)))
     return codec.literal(value)
 
 

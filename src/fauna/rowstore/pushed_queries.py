@@ -33,7 +33,7 @@ from fauna.ir.expressions import (
 )
 from fauna.plan.context import current
 from fauna.plan.parameters import TypedQuery
-from fauna.rowstore.expressions import BINARY_KINDS, EXACT_KINDS, ExpressionWriter, NotPushable, fixes_rows, literal_of, require
+from fauna.rowstore.expressions import BINARY_KINDS, EXACT_KINDS, ExpressionWriter, NotPushable, fixes_rows, require
 from fauna.rowstore.layout import Layout, OrderPart, rowid_of
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.scans import Condition, plan_scan
@@ -48,7 +48,6 @@ GROUPS_MAX: Final = 20_000
 ROWS_MAX: Final = 4096
 _LONG_ROWS_MAX: Final = 256
 _LONG_BYTES_MAX: Final = 8192
-_GAP: Final = "\0"  # encloses the number of a gap; no name has this character
 Evaluate = Callable[[str, Params], Rows]
 """A function that has the engine run a query without tables."""
 _Decode = Callable[[bytes], Stored]
@@ -65,9 +64,10 @@ def pushed_query(typed: TypedQuery, *, sharded: bool) -> PushedQuery | None:
     return cast("PushedQuery | None", typed.pushed[sharded])
 
 
-class PushedQuery(ExpressionWriter):
+class PushedQuery(ExpressionWriter[Params, Evaluate]):
     """A query for MariaDB.  Its methods raise NotPushable for arguments or results that are outside the allow-list.
 
+    text         returns the text for one execution
     is_grouping  it returns groups
     is_point     it names one row of each table by a unique key
     """
@@ -78,7 +78,6 @@ class PushedQuery(ExpressionWriter):
         require(not (select.ctes or select.rollup or select.distinct) and len(typed.sources) < DIRECT_MAX)
         self._sharded = sharded
         self._places: dict[Typed, int] = {source: at for at, source in enumerate(typed.sources)}
-        self._gaps: list[tuple[_Value, Callable[[Stored], str]]] = []
         self._keys: list[str] | None = None  # once set, the only columns that may be named outside aggregates
         self._terms = list(conjuncts(select.where))  # the conditions that hold for all rows
         self._decoders: list[_Decode | None] = []  # None for a row number that the reader assigns
@@ -86,14 +85,9 @@ class PushedQuery(ExpressionWriter):
         self.kinds = self.kinds if self.is_grouping else self.kinds | BINARY_KINDS
         self._rows_max = GROUPS_MAX if self.is_grouping else ROWS_MAX
         rows = self._source(select.source) + (f" WHERE {self._condition(select.where)}" if select.where is not None else "")
-        pieces = f"{self._groups(rows) if self.is_grouping else self._plain(rows)} LIMIT {self._limit()}".split(_GAP)
-        self._pieces, self._gaps = pieces, [self._gaps[int(number)] for number in pieces[1::2]]
-
-    def text(self, params: Params, evaluate: Evaluate) -> str:
-        """Return the text for one execution."""
-        pieces = self._pieces.copy()
-        pieces[1::2] = [written(value(params, evaluate)) for value, written in self._gaps]
-        return "".join(pieces)
+        self.text = self._template(
+            f"{self._groups(rows) if self.is_grouping else self._plain(rows)} LIMIT {self._limit()}"
+        ).filled
 
     def rows(self, reply: Sequence[RawRow], numbers: RowNumbers) -> list[Row]:
         """Convert MariaDB's reply to stored values."""
@@ -185,10 +179,6 @@ class PushedQuery(ExpressionWriter):
 
     # ── constants ──
 
-    def _gap(self, node: Typed, written: Callable[[Stored], str]) -> str:
-        self._gaps.append((self._source_of(node), written))
-        return f"{_GAP}{len(self._gaps) - 1}{_GAP}"
-
     def _source_of(self, node: Typed) -> _Value:
         if isinstance(node, Const):
             return lambda params, evaluate: node.value
@@ -200,9 +190,6 @@ class PushedQuery(ExpressionWriter):
         require(node in self._places)
         place = self._places[node]
         return lambda params, evaluate: cast(Stored, params[place])
-
-    def _constant(self, node: Typed, codec: Codec | None) -> str:
-        return self._gap(node, lambda value: literal_of(value, codec))
 
     # ── operands ──
 
