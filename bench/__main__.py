@@ -131,7 +131,7 @@ def main() -> int:
     finally:
         if figures and not args.quick:
             with contextlib.suppress(KeyboardInterrupt):
-                page.write(page.remember(figures))
+                page.write(figures)
     print(
         f"\n{table(figures)}\n\n{growth(figures)}\n{time.monotonic() - begun:.0f} s"
         + ("" if args.quick else f"; written: {page.PAGE}")

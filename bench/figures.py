@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import statistics
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from itertools import chain
-from typing import Any, Final
+from typing import Final
 
 MARIADB: Final = "MariaDB"
 WITH_BINLOG: Final = "MariaDB with a synced binlog"
@@ -71,7 +71,6 @@ class Figure:
     what: str
     rows: int
     beside: str = MARIADB
-    day: str = ""
     rounds: list[tuple[Speed, Speed]] = field(default_factory=list)
 
     def speed(self) -> float:
@@ -93,14 +92,6 @@ class Figure:
         workload, baseline = LABELS.get(self.what, self.what), LABELS.get(self.beside, self.beside)
         target = "" if self.beside == WITH_BINLOG else TARGETS[self.what] + ("" if self.meets_target() else ", missed")
         return [workload, baseline, f"{self.rows:,}", *speeds, f"{self.speed():.2f}", *times, f"{self.time():.2f}", target]
-
-    def as_dict(self) -> dict[str, Any]:
-        return asdict(self)
-
-    @classmethod
-    def from_dict(cls, kept: dict[str, Any]) -> Figure:
-        rounds = [(Speed(**other), Speed(**ours)) for other, ours in kept["rounds"]]
-        return cls(**(kept | {"rounds": rounds}))
 
 
 HEAD: Final = (

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import platform
 import re
@@ -14,7 +13,6 @@ from bench.figures import Figure, growth, table
 
 ROOT: Final = Path(__file__).resolve().parents[1]
 PAGE: Final = ROOT / "docs" / "benchmarks.md"
-KEPT: Final = ROOT / "bench" / "results" / "figures.json"
 _WRITTEN: Final = "\n## Embedded programs\n"  # from here on, only the last table is generated
 
 _TEXT: Final = """# Benchmarks
@@ -59,33 +57,20 @@ Measured {days} on {machine}.
 """
 
 
-def remember(figures: list[Figure]) -> list[Figure]:
-    """Save these results in place of older ones of the same workload, baseline and size, and return all saved results."""
-    saved = map(Figure.from_dict, json.loads(KEPT.read_text()) if KEPT.exists() else [])
-    known = {(each.what, each.beside, each.rows): each for each in saved}
-    today = time.strftime("%Y-%m-%d", time.gmtime())
-    for each in figures:
-        each.day = today
-        known[each.what, each.beside, each.rows] = each
-    KEPT.parent.mkdir(exist_ok=True)
-    KEPT.write_text(json.dumps([each.as_dict() for each in known.values()], indent=1) + "\n")
-    return list(known.values())
-
-
 def write(figures: list[Figure]) -> None:
-    days = " and ".join(sorted({each.day for each in figures}))
-    machine = f"{os.cpu_count()} processors, {platform.system()} {platform.release()}, Python {platform.python_version()}"
-    _, heading, written = PAGE.read_text().partition(_WRITTEN)
-    PAGE.write_text(
-        _TEXT.format(
-            table=table(figures),
-            growth="".join(f"\n{line}\n" for line in growth(figures).splitlines()),
-            days=days,
-            machine=machine,
-        )
-        + heading
-        + written
+    """Put these results in place of the page's rows for the same workload, baseline and size."""
+    old, heading, written = PAGE.read_text().partition(_WRITTEN)
+    rows = {tuple(line.split(" | ")[:3]): line for line in [*re.findall(r"(?m)^\|.*", old), *table(figures).splitlines()]}
+    is_whole = len(rows) == len(table(figures).splitlines())
+    days = {time.strftime("%Y-%m-%d", time.gmtime()), *([] if is_whole else re.findall(r"\d{4}-\d\d-\d\d", old))}
+    grown = growth(figures) or "".join(re.findall(r"(?m)^CPU time per row.*", old))
+    text = _TEXT.format(
+        table="\n".join(rows.values()),
+        growth=grown and f"\n{grown}\n",
+        days=" to ".join(sorted({min(days), max(days)})),
+        machine=f"{os.cpu_count()} processors, {platform.system()} {platform.release()}, Python {platform.python_version()}",
     )
+    PAGE.write_text(text + heading + written)
 
 
 def write_scaling(table: str, chart: str) -> None:

@@ -98,7 +98,7 @@ class SharedBarriers:
         except Exception as problem:  # noqa: BLE001 (each member raises it, because the lock may have been lost)
             outcomes = [partial(raise_, problem)] * len(members)
         for member, outcome in zip_longest(members or self._take(shards), outcomes):
-            member.signal.end(outcome or bool)
+            member.signal.end(outcome or (lambda: False))
 
     def _take(self, shards: tuple[int, ...]) -> list[_Member]:
         with self._lock:
