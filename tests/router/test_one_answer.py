@@ -155,6 +155,7 @@ def test_an_index_finds_what_a_scan_does(client, column):
     rows = ", ".join([f"({number}, '{text}', '{text}')" for number, text in enumerate(texts + [f"z{n}" for n in range(200)])])
     run(client, f"CREATE TABLE t (id INT PRIMARY KEY, keyed {column}, plain {column}, KEY (keyed))", f"INSERT t VALUES {rows}")
     tests = [f"= '{text}'" for text in texts] + ["IN ('ß', 'A')", "BETWEEN 'A' AND 'a'", "BETWEEN 'a' AND 'ä'", "< 'a\t'"]
+    tests.append(f"IN ('ss', {', '.join([repr(f'y{n}') for n in range(300)])})")
     for is_planned, test in itertools.product((False, True), tests):
         run(client, f"SET plan_all_statements = {is_planned}")
         found = [sorted(run(client, f"SELECT id FROM t WHERE {name} {test}")) for name in ("keyed", "plain")]

@@ -26,6 +26,7 @@ RANGES: Final = frozenset({"<", "<=", ">", ">="})
 CANDIDATES: Final = (MAY_MEET, MAY_HAVE_WORDS)
 Argument = Stored | set[Stored]
 _LISTED_MAX: Final = 65_536
+_RANGES_MAX: Final = 256  # MariaDB tests them one by one for each row
 # Estimates in rows; a round trip costs as much as transferring `_ROUND_TRIP` rows.
 _TABLE_ROWS: Final = 100_000
 _ROWS_PER_VALUE: Final = 10
@@ -134,9 +135,11 @@ def condition_text(codec: Codec, operator: str, argument: Argument) -> str | Non
         values = [value for value in argument if value is not None]
         if len(values) > _LISTED_MAX or not all(map(codec.accepts, values)):
             return ""
-        if any(map(codec.may_miss, values)):
+        may_miss = any(map(codec.may_miss, values))
+        if may_miss and len(values) <= _RANGES_MAX:
             return f"({' OR '.join(sorted([codec.equals_any_length(str(value)) for value in values]))})"
-        return f"{codec.name} IN ({', '.join(sorted(map(codec.literal, values)))})" if values else None
+        name = f"CONCAT({codec.name})" if may_miss else codec.name  # CONCAT hides the index
+        return f"{name} IN ({', '.join(sorted(map(codec.literal, values)))})" if values else None
     if argument is None:
         return f"{codec.name} IS NULL" if operator == "IS" else None
     if not codec.accepts(argument):

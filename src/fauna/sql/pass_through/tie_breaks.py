@@ -120,8 +120,9 @@ class _Rows:
         """Return the tables of which rows with equal sort keys may have different rows."""
         sorted_by, closed = {key.place for key in keys}, set[str]()
         equal = set[Place]()  # unlike sort keys, these are not NULL
-        for _ in range(len(self._tables) + len(self._follows)):
-            known = sorted_by | equal
+        found = -1
+        while found < len(equal) + len(closed):
+            found, known = len(equal) + len(closed), sorted_by | equal
             equal |= {place for place, other in self._follows if other is None or other in known or other[0] in closed}
             for alias, table in self._tables.items():
                 given = {name for owner, name in equal if owner == alias}
