@@ -107,7 +107,8 @@ def test_json_booleans_in_generated_columns(source: Server, is_copied: bool) -> 
 @pytest.mark.parametrize("chosen", ["", "utf8mb4=utf8mb4_bin,latin1=latin1_bin"])
 def test_the_default_collations_of_a_session(pair: Pair, chosen: str) -> None:
     pair.follow(
-        f"SET character_set_collations = '{chosen}'; CREATE TABLE w (a CHAR(5), b CHAR(5) CHARSET latin1) CHARSET utf8mb4"
+        f"SET character_set_collations = '{chosen}'; CREATE TABLE w (a CHAR(5), b CHAR(5) CHARSET latin1) CHARSET utf8mb4",
+        may_copy=True,
     )
     query = "SELECT collation_name FROM information_schema.columns WHERE table_schema = 'd' ORDER BY column_name"
     assert pair.ledger.query(query) == pair.source.query(query)

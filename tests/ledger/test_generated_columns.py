@@ -78,16 +78,13 @@ def test_a_value_from_another_time_zone_is_found_after_equal_ones(pair: Pair) ->
 
 @pytest.mark.long
 @pytest.mark.parametrize("running_source", ["mariadb118"], indirect=True)
-def test_an_unlogged_value_that_differs_leaves_a_gap_from_its_update(pair: Pair) -> None:
+def test_an_unlogged_value_that_differs_leaves_a_gap_from_the_last_comparison(pair: Pair) -> None:
     pair.follow("CREATE TABLE t (n INT, g CHAR(9) AS (REGEXP_REPLACE(n, '(4)', '$1')) STORED); INSERT INTO t (n) VALUES (1)")
     pair.follow("UPDATE t SET n = 2", may_copy=True)
-    [(before,)], [(since,)] = (
-        pair.ledger.query("SELECT NOW(6)"),
-        pair.ledger.query("SELECT MAX(row_start) FROM d.t FOR SYSTEM_TIME ALL"),
-    )
+    [(since,)] = pair.ledger.query("SELECT MAX(row_start) FROM d.t FOR SYSTEM_TIME ALL")
+    [(wrong,)] = pair.ledger.query("SELECT NOW(6)")
     pair.follow("UPDATE t SET n = 4", may_copy=True)
-    [(wrong,)] = pair.ledger.query(f"SELECT MIN(row_start) FROM d.t FOR SYSTEM_TIME ALL WHERE row_start > '{since}'")
-    assert pair.ledger.query(f"SELECT g FROM d.t FOR SYSTEM_TIME AS OF '{before}'") == (("2",),)
+    assert pair.ledger.query(f"SELECT g FROM d.t FOR SYSTEM_TIME AS OF '{since}'") == (("2",),)
     with pytest.raises(pymysql.MySQLError, match="1525"):
         pair.ledger.query(f"SELECT g FROM d.t FOR SYSTEM_TIME AS OF '{wrong}'")
 
