@@ -14,8 +14,8 @@ from argon2 import PasswordHasher
 
 from fauna import database
 from fauna.cli import main
-from fauna.exporting.portable import portable_table
-from fauna.importing.renaming import with_database_renamed
+from fauna.foreign import Context, Tree, adapt
+from fauna.foreign.portable import portable_table
 from fauna.importing.server import views as server_views
 from fauna.link.exceptions import Error
 from tests.harness import Server, faunadb, other_releases
@@ -111,7 +111,7 @@ def test_a_dump_alters_the_copy(copy: Copy) -> None:
     ("old", "sql", "expected", "doubtful"),
     [
         ("a", "SELECT `a`.t.n, ba.n, @a # it's\nFROM a . t", "SELECT `b`.t.n, ba.n, @a # it's\nFROM `b` . t", False),
-        ("a", "DEFINER=`a`@`%` CALL a.p('a')", "DEFINER=`a`@`%` CALL `b`.p('a')", False),
+        ("a", "DEFINER=`a`@`%` PROCEDURE p() CALL a.p('a')", "DEFINER=`a`@`%` PROCEDURE p() CALL `b`.p('a')", False),
         ("a", "SELECT a.n FROM a.t a", None, True),
         ("a", "SELECT a.n FROM a.a", None, True),
         ("a", "EXECUTE IMMEDIATE 'DELETE FROM a.t'", None, True),
@@ -120,8 +120,9 @@ def test_a_dump_alters_the_copy(copy: Copy) -> None:
     ],
 )
 def test_only_certain_references_are_renamed(old: str, sql: str, expected: str | None, doubtful: bool) -> None:
-    text, notes = with_database_renamed(sql, old, "b")
-    assert (text, "may still use" in "".join(notes)) == (expected or sql, doubtful)
+    head = "CREATE TRIGGER " if "EACH ROW" in sql else "CREATE " if "DEFINER" in sql else "CREATE PROCEDURE p() "
+    tree, notes = adapt(Tree(head + sql), Context(database=old, into="b"))
+    assert (str(tree), "may still use" in "".join(notes)) == (head + (expected or sql), doubtful)
 
 
 def test_views_are_compared_without_side_effects(copy: Copy, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -156,7 +157,7 @@ def test_unusual_values(copy: Copy, way: str) -> None:
 
 @pytest.mark.parametrize("default", ["x'FF'", "0xff", "-1.5"])
 def test_mysql_gets_every_blob_default_in_parentheses(default: str) -> None:
-    lines = "  `a` blob DEFAULT {},\n  `b` varbinary(9) DEFAULT {}"
+    lines = "CREATE TABLE t (\n  `a` blob DEFAULT {},\n  `b` varbinary(9) DEFAULT {})"
     assert portable_table(lines.format(default, default)) == lines.format(f"({default})", default)
 
 
@@ -424,7 +425,7 @@ def test_notes_of_a_dump(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> 
         "CREATE TABLE sv (id INT) WITH SYSTEM VERSIONING;\nINSERT INTO sv VALUES (1);\n"
     )
     assert main(["import", str(tmp_path / "old.sql"), "--path", str(tmp_path / "data"), "--into", "x", "--json"]) == 0
-    generated, view, history, dialect = json.loads(capsys.readouterr().out)["notes"]
+    generated, view, history, computed, dialect = json.loads(capsys.readouterr().out)["notes"]
     assert "g: `g` int" in generated and ": v: " in view and "utf8mb4_0900_ai_ci" in view
     assert dialect.startswith("the expressions in g, v were written for version 8.4.3")
-    assert history.startswith("sv: the dump has no history")
+    assert history.startswith("sv: the dump has no history") and "g.g were computed again" in computed

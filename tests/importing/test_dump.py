@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 import shutil
 import subprocess
 from collections.abc import Iterator
@@ -11,7 +12,8 @@ import pytest
 
 from fauna import database
 from fauna.cli import main
-from fauna.importing.default_collations import with_default_collation
+from fauna.foreign import Context, Tree, adapt
+from fauna.foreign import Server as Release
 from fauna.importing.dump import Options, import_dump
 from fauna.link.exceptions import Error
 from fauna.link.sql_text import masked
@@ -248,6 +250,32 @@ INSERT INTO `t` VALUES (-2,NULL,NULL,NULL,NULL);
     for told in ("SRID 4326 of the column `p`", "uniqueness is no longer enforced", "is replaced by utf8mb4_uca1400_as_ci"):
         assert told in err
     assert "UNIQUE KEY `twice`" in here.rows("SHOW CREATE TABLE shop.t")[0][1]
+
+
+@pytest.mark.parametrize("separately", [False, True], ids=["mariadb-dump", "phpMyAdmin"])
+def test_the_foreign_key_names_of_mariadb_12(here: Here, separately: bool) -> None:
+    dump = "-- Server version\t12.3.2-MariaDB\nCREATE TABLE `p` (`id` int PRIMARY KEY);\n"
+    for table, names in {"a": ["1", "2", "owner"], "b": ["Owner", "1", "b_ibfk_2", "2"]}.items():
+        keys = [f"CONSTRAINT `{name}` FOREIGN KEY (`n`) REFERENCES `p` (`id`)" for name in names]
+        rest = f"); ALTER TABLE `{table}` ADD {', ADD '.join(keys)}" if separately else f", {', '.join(keys)})"
+        dump += f"CREATE TABLE `{table}` (`n` int, KEY (`n`){rest};\n"
+    code, err = here.bring(dump + "ALTER TABLE a DROP FOREIGN KEY `2`;", "--into", "shop")
+    assert code == 0 and err.count("is renamed") == 5 and "b: the foreign key `1` is renamed to `b_ibfk_1`" in err
+    names = here.rows("SELECT constraint_name FROM information_schema.referential_constraints ORDER BY 1")
+    assert [name for (name,) in names] == ["a_ibfk_1", "b_ibfk_1", "b_ibfk_2", "b_ibfk_3", "b_ibfk_4", "owner"]
+
+
+def test_a_tree_prints_any_text_exactly() -> None:
+    pieces = (
+        "CREATE TABLE ALTER ADD t ( ( ) ) , , ' ` \" /*!50100 /*!80000 */ /*M! -- \n KEY CONSTRAINT AS DEFAULT 0x1 . ; \\".split(
+            " "
+        )
+    )
+    generator = random.Random(1)
+    for _ in range(1000):
+        sql = generator.choice(["", "CREATE TABLE t (", "ALTER TABLE t ADD "]) + " ".join(generator.choices(pieces, k=9))
+        assert str(Tree(sql)) == sql
+        assert str(adapt(Tree(sql), Context(Release("8.4.2")))[0]) == sql or "/*!80000" in sql
 
 
 def test_a_table_that_cannot_be_created_is_named(here: Here) -> None:
@@ -807,7 +835,8 @@ def test_a_string_that_is_cut_is_masked_in_one_piece(tail: str) -> None:
     [("json_array(convert(j using utf8mb4))", "bin"), ("convert(s using utf16)", "bin"), ("convert(s using utf8)", "general_ci")],
 )
 def test_convert_that_a_cast_cannot_replace(expression: str, collation: str) -> None:
-    assert with_default_collation(expression, "11.8.3-MariaDB", lambda _: f"utf8mb4_{collation}") == expression
+    context = Context(Release("11.8.3-MariaDB"), collation_of=lambda _: f"utf8mb4_{collation}")
+    assert str(adapt(Tree(expression), context)[0]) == expression
 
 
 @pytest.mark.parametrize("operator", ["in", "not in"])

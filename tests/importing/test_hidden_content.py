@@ -9,7 +9,7 @@ from contextlib import closing
 import pytest
 from openpyxl import Workbook
 
-from fauna.exporting.portable import portable_table
+from fauna.foreign.portable import portable_table
 
 PLACES = {
     "iso8859_2": "Śląsk Świętochłowice Dąbrowa Łódź Oświęcim Grudziądz Elbląg Zamość Wrześnią Sącz Kraśnik Mrągowo Międzyrzecz",

@@ -136,7 +136,7 @@ def test_every_column_attribute_arrives(
         expected = [*expected, "stamped: the history", "versioned: the history"]
     assert len(lost) == len(expected) and all(what in "\n".join(lost) for what in expected), lost
     notes = [note for note in report["notes"] if "has no transactions" not in note]
-    expected = ["now follow the rules of MariaDB 10.11", "event_scheduler is ON"]
+    expected = ["now follow the rules of MariaDB 10.11", "event_scheduler is ON", "texts: its FULLTEXT index"]
     if way != "live":
         expected.append("were computed again")
         if source.name == "mariadb118":
@@ -144,8 +144,6 @@ def test_every_column_attribute_arrives(
     if way == "dump":
         expected += ["six digits of a FLOAT", "lacks its database's collation", "texts: a dump changes any ascii codes"]
         expected += ["shapes: for any values with a spatial"] * (source.name != "mariadb118")
-    if way != "export":
-        expected.append("texts: its FULLTEXT index")
     if way == "live":
         expected.append("the time: a_view_of_a_view, v_join")  # not compared: they call a stored function
     assert len(notes) == len(expected) and all(what in "\n".join(notes) for what in expected), notes

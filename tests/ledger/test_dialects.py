@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import re
 import shutil
 import socket
 from collections.abc import Iterator
@@ -13,6 +14,7 @@ import pymysql
 import pytest
 
 from fauna.cli import main
+from fauna.exporting.snapshot import Snapshot
 from tests.harness import faunadb
 from tests.harness.server import Server
 from tests.ledger.pair import Pair, ask, followed, reset, run, start_source, uri
@@ -159,6 +161,23 @@ def test_the_check_names_local_check_options(source: Server, capsys: pytest.Capt
     assert main(["follow", uri(source), "--check"]) == 0
     printed = "".join(capsys.readouterr())
     assert "LOCAL CHECK OPTION does not apply" in printed
+
+
+@only_mariadb
+def test_the_foreign_key_names_of_mariadb_12(
+    source: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The server's definitions are changed to those of MariaDB 12, in which a name is unique only in its table."""
+    run(source, "CREATE TABLE p (id INT PRIMARY KEY)")
+    for name in "ab":
+        keys = f"FOREIGN KEY (n) REFERENCES p (id), CONSTRAINT {name}__owner FOREIGN KEY (m) REFERENCES p (id)"
+        run(source, f"CREATE TABLE {name} (n INT, m INT, {keys})")
+    shown = Snapshot.shown
+    monkeypatch.setattr(Snapshot, "shown", lambda *arguments: re.sub(r"`[ab]_(?:ibfk)?_", "`", shown(*arguments)))
+    for command in (["follow", uri(source), "--check"], ["import", f"{uri(source)}/d", "--path", str(tmp_path / "data")]):
+        assert main(command) == 0
+        renamed = re.findall(r"`(\w+)` is renamed to `(\w+)`", "".join(capsys.readouterr()))
+        assert sorted(renamed) == [("1", "a_ibfk_1"), ("1", "b_ibfk_1"), ("owner", "b_ibfk_2")]
 
 
 @only_mariadb

@@ -24,6 +24,7 @@ LAYERS = """
     cluster_ledger
     web ledger
     importing exporting
+    foreign
     router upgrade.cluster_catalog upgrade.query_cache upgrade.directory_check
     client database aio
     wire

@@ -2,18 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from fauna.catalog.literals import quote_name
 from fauna.exporting.snapshot import HiddenDefinition, Snapshot, in_database
-from fauna.link.sql_text import masked
-
-_TRIGGER_HEAD: Final = re.compile(
-    r"""\bFOR\s+EACH\s+ROW\b\s*(?:(?:FOLLOWS|PRECEDES)\b\s*(?:`_*`|"_*"|'_*'|[\w$]+)\s*)?""", re.IGNORECASE
-)
-_UPDATE_OF: Final = re.compile(r"\bUPDATE\s+OF\b.*?(?=\bON\b)", re.IGNORECASE | re.DOTALL)  # MariaDB 11.8
+from fauna.foreign import Tree
 
 
 class Program(NamedTuple):
@@ -72,13 +66,13 @@ def _triggers(source: Snapshot, left_out: list[str]) -> Iterator[Program]:
         except HiddenDefinition as hidden:
             left_out.append(hidden.message)
             continue
-        head = _TRIGGER_HEAD.search(masked(shown))
-        if head is None:
+        tree = Tree(shown)
+        if not (head := tree.top.find("FOR", "EACH", "ROW").next.next):
             left_out.append(f"the trigger {name}: its definition has no FOR EACH ROW")
             continue
-        if columns := _UPDATE_OF.search(masked(shown), 0, head.start()):
-            event = shown[columns.start() : columns.end()]
-        body = shown[head.end() :]
+        if columns := tree.top[0].to(head).find("UPDATE", "OF"):  # MariaDB 11.8
+            event = str(columns.to(tree.top.find("ON").prev))
+        body = tree.text_after(head.next.next if head.next.key in ("FOLLOWS", "PRECEDES") else head).lstrip()
         create = f"CREATE {source.definer_clause(definer)}TRIGGER"
         text = f"{create} {quote_name(name)} {time} {event} ON {quote_name(table)} FOR EACH ROW {body}"
         yield Program("the trigger", name, text, mode, source.shown("TRIGGER", name, 4), source.shown("TRIGGER", name, 5))

@@ -7,12 +7,14 @@ import re
 import struct
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any, Final
 
 from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.errors import NO_SUCH_TABLE, error
-from fauna.exporting.portable import portable_table
+from fauna.foreign import Tree
+from fauna.foreign.portable import portable_table
 from fauna.link.exact_definition import STRING, DefinitionValues, decoded, exact_table, misprinted_literals
 from fauna.link.exceptions import Error, InterfaceError, from_sql_error
 from fauna.link.interface import Link
@@ -36,7 +38,6 @@ NOT_SUPPORTED: Final = 1235
 _DENIED: Final = frozenset({1142, 1143, 1227, 1305, 1370})  # MariaDB denies that a hidden routine exists
 _LOCK_ATTEMPTS: Final = 10
 _LOCK_TIMEOUT, _DEADLOCK = 1205, 1213
-_COLUMN_LINE: Final = re.compile(r"^ +`_+` ", re.MULTILINE)
 _BYPASSES_POLICIES: Final = re.compile(r"GRANT ALL PRIVILEGES ON \*\.\* .* WITH GRANT OPTION")
 _ROOT_AS_DEFINER: Final = re.compile(r"\A(CREATE(?:\s+ALGORITHM=\w+)?)\s+DEFINER=([`\"]?)root\2@\S+", re.I)
 
@@ -119,9 +120,12 @@ def sequence_position(link: Link, name: str) -> str:
 
 def is_json_column(name: str, data_type: str, definition: str) -> bool:
     """Tell whether a column has the type JSON, which MariaDB and FaunaDB define as LONGTEXT with a check."""
-    quoted = re.escape(quote_name(name))
-    check = re.compile(rf"^ +{quoted} longtext .* CHECK \(json_valid\({quoted}\)\)(?:,?$| /\*| INVISIBLE)", re.MULTILINE)
-    return data_type.lower() == "json" or check.search(definition) is not None
+    return data_type.lower() == "json" or data_type.lower() == "longtext" and name in _json_columns(definition)
+
+
+@lru_cache(1)
+def _json_columns(definition: str) -> set[str]:
+    return {column.name.value for column in Tree(definition).columns if column.is_json}
 
 
 def definer_clause(definer: str) -> str:
@@ -330,7 +334,7 @@ class Snapshot:
     def unreadable(self, table: str) -> list[str]:
         """Report the columns and rows of a table that the account may not read."""
         try:
-            definition = masked(self.shown("TABLE", table))
+            tree = Tree(self.shown("TABLE", table))
         except Error as problem:
             if problem.errno not in _DENIED:
                 raise
@@ -340,9 +344,9 @@ class Snapshot:
         visible = len(self.columns(table, computed=True))
         if not visible:
             raise InterfaceError(0, f"the source account cannot read any column of {table}; grant it SELECT on the table")
-        hidden = len(_COLUMN_LINE.findall(definition)) - visible
+        hidden = len(tree.columns) - visible
         notes = [f"{table}: the values of {hidden} of its columns, on which the source account lacks SELECT"] * (hidden > 0)
-        if "ROW LEVEL SECURITY" in definition and not any(map(_BYPASSES_POLICIES.match, self.strings("SHOW GRANTS"))):
+        if tree.options.has("SECURITY") and not any(map(_BYPASSES_POLICIES.match, self.strings("SHOW GRANTS"))):
             notes.append(f"{table}: any rows that its policies hide from the source account")
         return notes
 

@@ -2,34 +2,30 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from typing import Final
 
-from fauna.catalog.literals import quote_name, quote_plain
+from fauna.catalog.literals import quote_plain
 from fauna.exporting.delimited import float_number
 from fauna.exporting.snapshot import Column, Snapshot
-from fauna.link.sql_text import masked
+from fauna.foreign import Tree
+from fauna.parser.lexer import LITERALS
 
-_LITERAL: Final = r"(?:_\w+ ?)?(?:[xb]?'_*'|0x[0-9a-f]+)|-?[0-9.]+(?:e[-+]?\d+)?"
-_DEFAULT: Final = re.compile(
-    rf" DEFAULT (?:(?P<literal>{_LITERAL})|\((?P<enclosed>{_LITERAL})\)|(?P<now>current_timestamp(?:\(\))?))(?=[ ,]|\Z)", re.I
-)
 _NOW: Final = {"date": "CURRENT_DATE", "time": "CURRENT_TIME"}
 
 
 def defaults_of(source: Snapshot, definition: str, columns: Sequence[Column], collations: dict[str, str]) -> dict[str, str]:
     """Return the defaults that SQLite can hold, by column name."""
-    mask, defaults = masked(definition), {}
-    lines = {definition[slice(*line.span(1))]: line.span() for line in re.finditer(r"^ +(`_*`) .*", mask, re.MULTILINE)}
+    defined, defaults = {each.name.value: each for each in Tree(definition).columns}, {}
     for column in columns:
-        found = _DEFAULT.search(mask, *lines.get(quote_name(column.name), (0, 0)))
-        if found is None or found["enclosed"] and not column.data_type.endswith(("text", "blob", "json")):
-            continue
-        if not found["now"]:
-            literal = definition[slice(*found.span(found.lastgroup or 0))]
-            defaults[column.name] = _constant(source, column, literal, collations[column.name])
-        elif not column.is_number:
+        first = defined[column.name].find("DEFAULT").next
+        if first.inner and column.data_type.endswith(("text", "blob", "json")):  # MySQL requires these parentheses
+            value = first.inner
+        else:
+            value = first.to(first.next if first.is_call or first.key.startswith(("-", "_")) else first)
+        if value[-1].kind in LITERALS and (len(value) == 1 or len(value) == 2 and value[0].key.startswith(("-", "_"))):
+            defaults[column.name] = _constant(source, column, str(value), collations[column.name])
+        elif first.key == "CURRENT_TIMESTAMP" and not value[-1].inner and not column.is_number:
             defaults[column.name] = _NOW.get(column.data_type, "CURRENT_TIMESTAMP")
     return defaults
 

@@ -12,15 +12,14 @@ from typing import Any, Final
 
 import apsw
 
-from fauna.catalog.literals import quote_for_any_mode, quote_name, sqlite_name
+from fauna.catalog.literals import quote_for_any_mode, sqlite_name
 from fauna.exporting.delimited import float_number
 from fauna.exporting.snapshot import Column, Snapshot
 from fauna.exporting.sqlite_defaults import defaults_of
+from fauna.foreign import Tree
 from fauna.link.exceptions import InterfaceError
-from fauna.link.sql_text import group_end, masked
 
 _BYTEWISE: Final = ("binary", "_nopad_bin", "_0900_bin")  # endings of the collations that compare like SQLite's BINARY
-_OWN_SYNTAX: Final = "/*!999999"
 _INTEGER_MAX: Final = 2**63 - 1
 _REAL_DIGITS: Final = 15
 _PLAIN_TYPES: Final = frozenset(
@@ -125,21 +124,12 @@ def _lost_clauses(source: Snapshot, table: str, columns: Sequence[Column], defau
         f"SELECT DISTINCT index_name FROM information_schema.statistics WHERE {_of(table)} AND non_unique = 0 AND sub_part > 0"
     )
     lost += [f"{table}: the prefix length of the unique key {name}, which now compares whole values" for name in prefixed]
-    definition = source.shown("TABLE", table)
-    mask = masked(definition)
-    lost += _lost_protections(table, definition)
-    checks = [definition[found.end() : group_end(mask, found.end())] for found in re.finditer(r"\bCHECK (?=\()", mask)]
-    of_json = {f"(json_valid({quote_name(each.name)}))" for each in columns}  # MariaDB's spelling of the type JSON
-    return lost + [f"{table}: CHECK {check[:60]}" for check in checks if check not in of_json]
-
-
-def _lost_protections(table: str, definition: str) -> list[str]:
-    """List the secret columns and the row policies, which a definition has in executable comments."""
-    mask, lost = masked(definition.replace(_OWN_SYNTAX, " " * len(_OWN_SYNTAX))), []
-    for found in re.finditer(r"^ *`(_*)` .*\b(HASHED|ENCRYPTED)\b", mask, re.M):
-        held = "hashes, as ordinary text" if found[2] == "HASHED" else "values, unencrypted"
-        lost.append(f"{table}.{definition[found.start(1) : found.end(1)]}: {found[2]}; the file has its {held}")
-    return lost + [f"{table}: its row policies"] * ("ROW LEVEL SECURITY" in mask)
+    tree = Tree(source.shown("TABLE", table))
+    for column in tree.columns:
+        for secret, held in (("HASHED", "hashes, as ordinary text"), ("ENCRYPTED", "values, unencrypted")):
+            lost += [f"{table}.{column.name.value}: {secret}; the file has its {held}"] * column.has(secret)
+    lost += [f"{table}: its row policies"] * tree.options.has("SECURITY")
+    return lost + [f"{table}: CHECK {f'({each.check})'[:60]}" for each in tree.elements if each.check and not each.is_json]
 
 
 def _names(names: Iterable[str]) -> str:
@@ -320,8 +310,8 @@ def _real(column: Column, value: str) -> float:
 
 
 def _view(source: Snapshot, name: str) -> str:
-    text = source.definition("VIEW", name)
-    return re.sub(r"\ACREATE\b.*?\bVIEW\b", "CREATE VIEW", text, count=1, flags=re.IGNORECASE | re.DOTALL)
+    tree = Tree(source.definition("VIEW", name))
+    return "CREATE VIEW" + tree.text_after(tree.top.find("VIEW"))
 
 
 def _takes(file: Any, name: str, sql: str) -> bool:

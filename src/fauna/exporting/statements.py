@@ -8,15 +8,15 @@ from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.definers import definers
-from fauna.exporting.portable import set_sql_mode, with_unique_check_names
 from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot, in_database
-from fauna.link.sql_text import replaced
+from fauna.foreign import Tree
+from fauna.foreign.portable import set_sql_mode, with_unique_check_names
+from fauna.parser.lexer import NSTRING, STRING
 
 STATEMENT_CHARS: Final = 1 << 19
 # Here a backslash is an escape, as it is by default where the statements are run.
 _ESCAPES: Final = str.maketrans({"\0": r"\0", "\n": r"\n", "\r": r"\r", "\x1a": r"\Z", "'": r"\'", "\\": r"\\"})
-_STRING: Final = re.compile("'_*'")
 _CARRIAGE_RETURN: Final = re.compile(r"(\\[^\r])|\\?\r")
 _HEAD: Final = """\
 SET NAMES utf8mb4;
@@ -135,11 +135,11 @@ def _in_collation(collation: str, definition: str) -> str:
 
 def _program_text(program: Program) -> str:
     """Escape the carriage returns in strings, because the clients of MySQL and MariaDB drop one at the end of a line."""
-
-    def escaped(string: re.Match[str]) -> str:
-        return _CARRIAGE_RETURN.sub(lambda found: found[1] or r"\r", program.text[string.start() : string.end()])
-
-    return replaced(program.text, _STRING, escaped) if program.backslash_escapes else program.text
+    tree = Tree(program.text)
+    for token in tree.tokens:
+        if token.kind in (STRING, NSTRING) and token.text[0] != '"' and program.backslash_escapes:  # "…" may be a name
+            token.text = _CARRIAGE_RETURN.sub(lambda found: found[1] or r"\r", token.text)
+    return str(tree)
 
 
 def _views(source: Snapshot, waiting: dict[str, str]) -> Iterator[str]:

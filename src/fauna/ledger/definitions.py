@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
-import re
 from dataclasses import replace
+from functools import partial
 from typing import Final, NamedTuple
 
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Catalog, Check, Column, Database, ForeignKey, Index, Relation, Sequence, Table
 from fauna.catalog.values import type_text
-from fauna.importing.definitions import dropped_default_notes, from_mysql, make
-from fauna.importing.mysql_expressions import has_expressions
-from fauna.ledger.dialects import adapted_table, warnings
+from fauna.foreign import Context, Server, Tree, adapt
+from fauna.foreign.creation import create
+from fauna.foreign.expressions import rounded_times
+from fauna.foreign.notes import dropped_defaults, has_expressions
+from fauna.ledger.dialects import warnings
 from fauna.ledger.errors import CannotFollow
 from fauna.ledger.source import Listing, Source
 from fauna.ledger.state import Name, listed
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
-from fauna.link.sql_text import masked, replaced
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.runtime.collation import is_supported
@@ -27,8 +28,6 @@ ENGINES: Final = frozenset({"innodb", "myisam", "aria", "memory", "csv", "archiv
 """The storage engines whose rows change only through their own table."""
 CHANGED_MEANWHILE: Final = frozenset({1049, 1054, 1146, 1305, 1347, 1360, 1412, 1539, 4089, 4091})
 """The errors for an object that was dropped or altered after it was listed."""
-_STORED: Final = re.compile(r" GENERATED ALWAYS AS \(.*\) STORED\b")
-_STORED_COLUMN: Final = re.compile(rf"(?m)^  `(_*)` .*{_STORED.pattern}")
 
 
 class Definition(NamedTuple):
@@ -49,6 +48,7 @@ class Translator:
 
     def __init__(self, source: Source, target: Target) -> None:
         self._source, self._target, self._state = source, target, target.state
+        self._key_owners: dict[Name, str] = {}  # the drafted tables, by database and foreign key
         self._catalog = Catalog(next_id=target.catalog.next_id)
         for database in target.catalog.databases.values():
             sequences = {name: each for name, each in database.relations.items() if isinstance(each, Sequence)}
@@ -64,21 +64,36 @@ class Translator:
             raise _refusal(name, f"the binlog does not describe the rows of the engine {listing.engine}")
         if "/* mariadb-5.3 */" in text:
             raise _refusal(name, "it stores times in an old format, which ALTER TABLE … FORCE converts")
-        expressions = {listed([name]): text} if has_expressions(text) else {}
-        text = adapted_table(text, self._source.version)
+        tree, context = Tree(text), Context(Server(self._source.version), is_key_taken=partial(self._is_key_taken, name[0]))
+        expressions = {listed([name]): text} if has_expressions(tree) else {}
+        tree, losses = adapt(tree, context)
+        notes += losses
         if not self._source.is_mariadb:
-            text, lost = from_mysql(text)
-            notes += [*lost, *dropped_default_notes(text)]
+            tree, _ = adapt(tree, context, [rounded_times])
+            notes += dropped_defaults(tree)
         try:
-            definition = self._with_stored_columns(name, self._with_known_members(name, text), notes)
+            definition = self._with_stored_columns(name, Tree(self._with_known_members(name, str(tree))), notes)
         except Error as problem:
             raise _refusal(name, problem.message) from None
         definition.notes.extend(warnings(self._source.version, expressions))
         if isinstance(table := definition.relation, Table):
             self._check(name, table)
+            self._key_owners |= {(name[0], key.name.lower()): name[1] for key in table.foreign_keys}
             if any(column.generated and not column.stored for column in table.declared_columns):
                 definition.notes.append(f"{listed([name])}: FaunaDB computes its VIRTUAL columns, and does not compare them")
         return definition
+
+    def _is_key_taken(self, database: str, table: str, key: str) -> bool:
+        """Tell whether another table keeps a foreign key's name: a drafted one, or one that has it here and on the source."""
+        if self._key_owners.get((database, key.lower()), table) != table:
+            return True
+        found = self._target.catalog.database(database)
+        for name, other in found.relations.items() if found else ():
+            is_owner = isinstance(other, Table) and any(key.lower() == each.name.lower() for each in other.foreign_keys)
+            if is_owner and name != table and self._source.listing((database, name)):
+                shown = self._source.definitions(database).shown("TABLE", name)
+                return any(key.lower() == each.name.value.lower() for each in Tree(shown).of_kind("FOREIGN"))
+        return False
 
     def _with_known_members(self, name: Name, text: str) -> str:
         """Restore the ENUM and SET members whose four-byte characters the source shows as question marks."""
@@ -93,19 +108,21 @@ class Translator:
                     text = text.replace(old, new, 1)
         return text
 
-    def _with_stored_columns(self, name: Name, text: str, notes: list[str]) -> Definition:
+    def _with_stored_columns(self, name: Name, tree: Tree, notes: list[str]) -> Definition:
         """Draft a definition. Its STORED columns are ordinary ones if FaunaDB refuses them or has computed other values.
 
         A value can depend on the writer's time zone or other settings, which the binlog lacks."""
-        stored = tuple([text[slice(*found.span(1))].replace("``", "`") for found in _STORED_COLUMN.finditer(masked(text))])
+        stored = [column for column in tree.columns if column.find("GENERATED") and column.has("STORED")]
         if not stored or name not in self._state.uncomputed:
             try:
-                return self._drafted(name, text, list(notes))
+                return self._drafted(name, tree, list(notes))
             except Error as problem:
                 if not stored:
                     raise
                 notes = [*notes, f"its STORED generated columns become ordinary columns: {problem.message}"]
-        return self._drafted(name, replaced(text, _STORED, lambda _: ""), notes)._replace(uncomputed=stored)
+        for column in stored:
+            column.find("GENERATED").to(column.find("STORED")).replace()
+        return self._drafted(name, tree.edited(), notes)._replace(uncomputed=tuple([column.name.value for column in stored]))
 
     def current(self, name: Name) -> Definition | None:
         """Return the source's present table or sequence with this name, or None if there is none that the ledger can hold."""
@@ -127,7 +144,7 @@ class Translator:
             if not self._state.follows((key.ref_schema, key.ref_table)):
                 raise _refusal(name, f"its foreign key {key.name} refers to a table that is not followed")
 
-    def _drafted(self, name: Name, text: str, notes: list[str]) -> Definition:
+    def _drafted(self, name: Name, tree: Tree, notes: list[str]) -> Definition:
         catalog, statements = self._catalog, []
         if catalog.database(name[0]) is None:
             catalog = catalog.with_database(Database(name[0]))
@@ -139,7 +156,7 @@ class Translator:
             statements.append(sql)
 
         self._target.use(name[0])
-        notes += make(draft, text)
+        notes += create(draft, tree)
         relation = catalog.relation(*name)
         assert relation is not None
         if isinstance(relation, Sequence):

@@ -13,8 +13,9 @@ from fauna.catalog.schema import Catalog, Database, Procedure, Table, View
 from fauna.catalog.triggers import Trigger
 from fauna.exporting.definers import Definer, definer
 from fauna.exporting.programs import Program, programs
+from fauna.foreign import Tree
+from fauna.foreign.creation import make, run_in_dependency_order
 from fauna.importing import stand_ins
-from fauna.importing.definitions import make, run_in_dependency_order
 from fauna.importing.server.system_zone import zone_here
 from fauna.ledger.definitions import qualified
 from fauna.ledger.dialects import VIEW, adapted_program
@@ -108,10 +109,11 @@ def _create(target: Target, database: str, program: Program) -> list[str]:
         "collation_connection": program.collation,
         "time_zone": program.time_zone or "+00:00",
     }
-    replacing = program.text.replace("CREATE ", "CREATE OR REPLACE ", 1)
+    texts = program.text, program.text.replace("CREATE ", "CREATE OR REPLACE ", 1)
+    creating, replacing = [Tree(text, backslash_escapes=program.backslash_escapes) for text in texts]
     with _database_collation(target, database, program.database_collation):
         target.use(database, **settings)
-        changes = make(target.run, replacing if program.what in _REPLACEABLE else program.text)
+        changes = make(target.run, replacing if program.what in _REPLACEABLE else creating)
         if program.what == _EVENT and not _is_enabled(target.catalog.databases[database], program.name):
             target.use(database, timestamp=_BEFORE_ALL_EVENTS, **settings)  # it may be overdue, and must then still run
             make(target.run, replacing)

@@ -15,7 +15,7 @@ from fauna.catalog.literals import quote_name, quote_plain
 from fauna.catalog.schema import Relation, Sequence, Table, View
 from fauna.exporting.programs import Program
 from fauna.exporting.visibility import hidden_objects
-from fauna.importing.definitions import make
+from fauna.foreign.creation import make
 from fauna.ledger.corrections import correct
 from fauna.ledger.definitions import CHANGED_MEANWHILE, Definition, Translator, has_same_layout, is_same, qualified
 from fauna.ledger.dialects import warnings

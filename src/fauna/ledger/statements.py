@@ -18,7 +18,8 @@ from fauna.catalog.charsets import COLLATIONS_BY_ID, charset_of, find_charset, s
 from fauna.catalog.lineage import present_table
 from fauna.catalog.schema import Catalog, Table
 from fauna.ddl.plan_ddl import DDL_STATEMENTS
-from fauna.importing.definitions import from_mysql
+from fauna.foreign import Context, Tree, adapt
+from fauna.foreign.tables import mysql_clauses, unique_foreign_key_names
 from fauna.ledger.definitions import Translator, is_same, qualified
 from fauna.ledger.errors import CannotFollow
 from fauna.ledger.inner_statements import InnerStatements
@@ -86,7 +87,8 @@ class StatementApplier:
         # The server writes some statements itself, in UTF-8. A versioned comment may have been run only there.
         readings = {decoded, kept(query.text, "utf-8")}
         is_unclear = len(readings) > 1 or "/*!" in text or "/*M!" in text
-        text = text if self._source.is_mariadb else from_mysql(text)[0]
+        tree = Tree(text, backslash_escapes="NO_BACKSLASH_ESCAPES" not in query.sql_mode)
+        text = str(adapt(tree, Context(), [unique_foreign_key_names if self._source.is_mariadb else mysql_clauses])[0])
         statement = self._parsed(query, text)
         names, mentioned = self._named(statement, query.database), set[Name]()
         if is_unclear or not isinstance(statement, DDL_STATEMENTS):

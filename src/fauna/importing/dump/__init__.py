@@ -10,6 +10,7 @@ from fauna.catalog.literals import quote_name
 from fauna.client.sql_lines import sql_lines
 from fauna.client.statements import Piece, Splitter
 from fauna.exporting.snapshot import NEUTRAL_SETTINGS
+from fauna.foreign.notes import dialect_notes, listed
 from fauna.importing import stand_ins
 from fauna.importing.definitions import (
     collation_notes,
@@ -24,10 +25,6 @@ from fauna.importing.dump.script import Script
 from fauna.importing.dump.server_warnings import list_all_warnings
 from fauna.importing.empty_database import Databases
 from fauna.importing.files.text_file import doubts_about_encoding
-from fauna.importing.mysql_expressions import (
-    dialect_notes,
-    listed,
-)
 from fauna.importing.report import Report, Table
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError

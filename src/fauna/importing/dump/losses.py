@@ -7,21 +7,19 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
-from fauna.catalog.literals import quote_name
-from fauna.importing.definitions import FLAT_GEOMETRY, dropped_default_notes, full_text_notes, nullable_counter, wide_double_notes
+from fauna.foreign import Server, Tree
+from fauna.foreign.collations import charset_in
+from fauna.foreign.notes import listed, wide_doubles
+from fauna.foreign.tables import FLAT_GEOMETRY, nullable_counter
 from fauna.importing.dump import syntax
-from fauna.importing.mysql_expressions import generated_columns, listed, time_zone_notes
 from fauna.link.exact_definition import misprinted_literals
-from fauna.link.sql_text import masked, replaced
 
 _WITHOUT_OPTIONS: Final = (
     "the dump has no table options, or no column or key options, so character sets, collations, comments, AUTO_INCREMENT, "
     "INVISIBLE and ON UPDATE may be missing; dump without --compatible, --skip-opt and --skip-create-options"
 )
 _OMITS_OPTIONS: Final = re.compile(rb"@OLD_SQL_MODE=.*\bNO_(?:FIELD|KEY|TABLE)_OPTIONS\b")
-_FLOAT_DEFAULT: Final = re.compile(r"` float\b(?!\()[^\n]* DEFAULT (?!NULL)")
-_MEMBERS: Final = re.compile(r"` (?:enum|set)\([^)]*\)")
-_COLUMN_NAME: Final = re.compile(r'(?m)(?<=^  )(?!KEY |CONSTRAINT )(?:"_*"|\w+)(?= [a-z])')
+GEOMETRIES: Final = ("GEOM", "POINT", "LINESTRING", "POLYGON", "MULTI")  # the beginnings of type names
 
 
 @dataclass(slots=True)
@@ -29,7 +27,6 @@ class DumpOrigin:
     """The facts about a dump's server, program and tables that have been read so far."""
 
     version: str = ""  # of the source server, if a comment gives it
-    from_mysql_8: bool = False
     is_export: bool = False  # `faunadb export` has written it
     charset: str = ""  # of the last SET NAMES
     lacks_end: bool = False  # the dump has its program's first comment, but not yet its last
@@ -46,13 +43,12 @@ class DumpOrigin:
     omissions: list[str] = field(default_factory=list)  # the comments on what the dump program has left out
 
     @property
-    def is_other_server(self) -> bool:
-        """Tell whether the dump's definitions were printed by MySQL or MariaDB."""
-        return bool(self.version) and "FaunaDB" not in self.version
+    def server(self) -> Server:
+        return Server(self.version)
 
     def see_line(self, line: bytes) -> None:
         if server := syntax.SERVER.match(line):
-            self.version, self.from_mysql_8 = server[1].decode(), bool(syntax.MYSQL_8.match(line))
+            self.version = server[1].decode()
         elif syntax.FIRST_COMMENT.match(line) or line.startswith(syntax.LAST_COMMENTS):
             self.lacks_end = not line.startswith(syntax.LAST_COMMENTS)
             if self.lacks_end and not self.is_export:
@@ -70,32 +66,37 @@ class DumpOrigin:
         self.has_zone |= b"time_zone" in sql.lower()
         self.has_history |= b"system_versioning_insert_history" in sql
 
-    def see_table(self, table: str, definition: str, *, creates: bool) -> list[str]:
-        """Record a CREATE TABLE or ALTER TABLE, and return the notes that do not depend on the table's rows."""
-        text, notes = _with_backticks(definition), []
-        mask = masked(text)
-        has_timestamp = syntax.TIMESTAMP.search(mask) is not None
-        if "FaunaDB" not in self.version or has_timestamp:  # its value depends on the creator's time zone
-            self.generated += [f"{table}.{column}" for column in generated_columns(text)]
+    def see_table(self, table: str, tree: Tree) -> Iterator[str]:
+        """Record a CREATE TABLE or ALTER TABLE, and yield the notes that do not depend on the table's rows."""
+        has_timestamp = any(token.key == "TIMESTAMP" for token in tree.tokens)
+        if not self.server.is_faunadb or has_timestamp:  # its value depends on the creator's time zone
+            self.generated += [f"{table}.{column.name.value}" for column in tree.columns if column.expression]
         if has_timestamp and not self.has_zone:
             self.with_timestamps.append(table)
-        self.floats += [(table, text[slice(*found.span(1))].strip('`"')) for found in syntax.FLOAT_COLUMN.finditer(mask)]
-        if self.is_other_server and any("?" in text[slice(*found.span())] for found in _MEMBERS.finditer(mask)):
+        floats = [column for column in tree.columns if column.type.key == "FLOAT" and not column.parts]
+        self.floats += [(table, column.name.value) for column in floats]
+        members = [part[0].value for column in tree.columns if column.type.key in ("ENUM", "SET") for part in column.parts]
+        if self.server.is_other and "?" in "".join(members):
             self.with_doubtful_members.add(table)
-        if creates and syntax.VERSIONED.search(mask):
+        if not self.is_export and any(each.type.key == "YEAR" and str(each.type.next.inner) == "2" for each in tree.columns):
+            yield "the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050"
+        if tree.verb != "CREATE":
+            return
+        if any(phrase.find("WITH", "SYSTEM", "VERSIONING") for phrase in (tree.options, *tree.columns)):
             self.versioned.append(table)
-        if creates and (self.omits_options or self.sections is not None and "ENGINE=" not in mask):
-            notes.append(_WITHOUT_OPTIONS)
-        if syntax.SHORT_YEAR.search(mask) and not self.is_export:
-            notes.append("the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050")
-        if creates and self.version and "MariaDB" not in self.version:
-            notes += dropped_default_notes(text)
-        if creates and self.version and nullable_counter(text):
-            notes.append("its AUTO_INCREMENT column allows NULL, but any NULL in the dump gets a number")
-        if creates and self.version and not self.is_export:
-            notes += _row_notes(text)
-            notes += _server_notes(text, from_mysql_8=self.from_mysql_8) if self.is_other_server else []
-        return notes
+        if self.omits_options or self.sections is not None and not tree.options.has("ENGINE"):
+            yield _WITHOUT_OPTIONS
+        if self.version and nullable_counter(tree):
+            yield "its AUTO_INCREMENT column allows NULL, but any NULL in the dump gets a number"
+        if not self.version or self.is_export:
+            return
+        yield from wide_doubles(tree)
+        if any(member[-1:] in ("", " ") for member in members):
+            yield "an ENUM or SET member is empty or ends in a space; such spaces are removed, and numeric forms may change"
+        if self.server.is_other:
+            if any(column.has("DEFAULT") and not column.find("DEFAULT", "NULL") for column in floats):
+                yield "dump programs print six digits of a FLOAT default; an import from the running server is exact"
+            yield from _text_notes(tree, self.server)
 
     def closing_notes(self, rows: Mapping[str, int]) -> Iterator[str]:
         """Yield the notes on the whole dump, given the number of `rows` imported into each table."""
@@ -136,30 +137,15 @@ class DumpOrigin:
             )
 
 
-def _with_backticks(definition: str) -> str:
-    """Quote the column names of a dump made with --compatible=ansi or --skip-quote-names as an ordinary dump does."""
-    return replaced(definition, _COLUMN_NAME, lambda found: quote_name(definition[found.start() : found.end()].strip('"')))
-
-
-def _row_notes(definition: str) -> Iterator[str]:
-    """Yield the notes on values that a dump's INSERT cannot express."""
-    yield from wide_double_notes(definition)
-    if syntax.BLANK_MEMBER.search(definition):
-        yield "an ENUM or SET member is empty or ends in a space; such spaces are removed, and numeric forms may change"
-
-
-def _server_notes(definition: str, *, from_mysql_8: bool) -> Iterator[str]:
-    """Yield the notes for a CREATE TABLE from MySQL or MariaDB."""
-    mask = masked(definition)
-    if _FLOAT_DEFAULT.search(mask):
-        yield "dump programs print six digits of a FLOAT default; an import from the running server is exact"
-    if "?" in definition:
+def _text_notes(tree: Tree, source: Server) -> Iterator[str]:
+    """Yield the notes on the strings and geometries of a CREATE TABLE from MySQL or MariaDB."""
+    if "?" in str(tree):
         yield "a ? in its definition may stand for an emoji; an import from the running server reads exact defaults and members"
-    for charset in dict.fromkeys(syntax.LEGACY_CHARSET.findall(mask)):
-        yield f"a dump changes any {charset} codes that have no Unicode character; an import from the running server counts them"
-    if not from_mysql_8:
-        yield from misprinted_literals(definition)
-    yield from full_text_notes(definition)
-    yield from time_zone_notes(definition)
-    if from_mysql_8 and syntax.GEOMETRY.search(mask) and "SRID" not in mask:
+    for charset in dict.fromkeys(charset_in(node).value for phrase in (*tree.columns, tree.options) for node in phrase):
+        if charset and not charset.startswith(("utf", "ucs2", "latin1", "binary")):
+            advice = "an import from the running server counts them"
+            yield f"a dump changes any {charset} codes that have no Unicode character; {advice}"
+    if not source.is_mysql_8:
+        yield from misprinted_literals(str(tree))
+    elif any(each.type.key.startswith(GEOMETRIES) for each in tree.columns) and " SRID " not in str(tree):
         yield f"for any values with a spatial reference system, {FLAT_GEOMETRY}"

@@ -6,7 +6,8 @@ import re
 from typing import Final
 
 from fauna.catalog.schema import is_reserved
-from fauna.importing.default_collations import with_default_collation
+from fauna.foreign import Context, Server, Tree, adapt
+from fauna.foreign.collations import converts_as_casts, implied_collations
 from fauna.link.exact_definition import unescaped
 from fauna.link.sql_text import masked, replaced
 
@@ -25,9 +26,10 @@ def with_source_collations(insert: str, version: str) -> tuple[str, list[str]]:
         if len(literals) <= _DATABASE_COLLATION or is_reserved(_text(literals[_DATABASE])):
             return row
         names.append(_text(literals[_NAME]))
+        context = Context(Server(version), collation_of=lambda scope: _text(literals[_DATABASE_COLLATION]))
         for place in (_PARAMETERS, _BODY):
             text = _text(literals[place])
-            collated = with_default_collation(text, version, lambda scope: _text(literals[_DATABASE_COLLATION]))
+            collated = str(adapt(Tree(text), context, (converts_as_casts, implied_collations))[0])
             if collated != text:
                 literals[place] = f"0x{collated.encode('utf-8', 'surrogateescape').hex()}"
         return f"({','.join(literals)})"

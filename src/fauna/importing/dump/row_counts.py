@@ -10,11 +10,9 @@ from typing import Final
 
 from fauna.catalog.literals import quote_name
 from fauna.client.statements import Piece
+from fauna.foreign.notes import listed
 from fauna.importing.dump.syntax import name_in, summary
 from fauna.importing.empty_database import SYSTEM_DATABASE, holds_accounts
-from fauna.importing.mysql_expressions import (
-    listed,
-)
 from fauna.importing.report import Report
 from fauna.importing.target import as_text, value_of
 from fauna.link.exceptions import Error

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -13,25 +14,15 @@ from fauna.access.acl import ROOT
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.client.statements import Piece, Splitter
 from fauna.exporting.definers import Definer
-from fauna.exporting.snapshot import NOT_SUPPORTED
-from fauna.importing.default_collations import default_collation, with_default_collation
-from fauna.importing.definitions import (
-    SYNTAX_ERROR,
-    TABLE_EXISTS,
-    UNKNOWN_COLLATION,
-    creation_failure,
-    default_collation_notes,
-    from_mysql,
-    ineffective_program,
-    legacy_text_notes,
-    make,
-    shadowed_table_notes,
-    with_explicit_null,
-)
+from fauna.foreign import Context, Note, Server, Tree, adapt
+from fauna.foreign.collations import CHARSET_REPLACED
+from fauna.foreign.creation import MIXED_COLLATIONS, create, make
+from fauna.foreign.notes import has_expressions, legacy_text, notes_on
+from fauna.importing.definitions import TABLE_EXISTS, ForeignKeyNames, creation_failure, ineffective_program, record, server_of
 from fauna.importing.dump import sequence_tables, syntax
 from fauna.importing.dump.accounts import DumpedAccounts, without_role_clauses
 from fauna.importing.dump.failures import Failures
-from fauna.importing.dump.losses import DumpOrigin
+from fauna.importing.dump.losses import GEOMETRIES, DumpOrigin
 from fauna.importing.dump.options import Options
 from fauna.importing.dump.qualified_names import qualifiers_of_targets
 from fauna.importing.dump.routine_rows import with_source_collations
@@ -41,26 +32,14 @@ from fauna.importing.dump.syntax import is_trigger_or_event, name_in, summary
 from fauna.importing.dump.transactions import Transactions
 from fauna.importing.dump.views import PendingViews
 from fauna.importing.empty_database import Databases, holds_accounts
-from fauna.importing.mysql_expressions import (
-    difference_notes,
-    has_expressions,
-    with_json_columns,
-    with_json_types,
-    with_mysql_tokens,
-)
-from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report
-from fauna.importing.substitutes import CHARSET_REPLACED, lost_encryption, with_local_sequences
 from fauna.importing.target import STATEMENT_CHARS, too_large, value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Answer, Link
-from fauna.link.server_kind import is_faunadb, is_mariadb
-from fauna.link.sql_text import masked
+from fauna.parser.lexer import VARIABLE
 
-UNKNOWN_CHARSET: Final = 1115
-_MIXED_COLLATIONS: Final = (1267, 1270)
-_INVALID_EVENT_END: Final = 1543
-_ADAPTABLE: Final = frozenset({NOT_SUPPORTED, UNKNOWN_COLLATION, UNKNOWN_CHARSET, _INVALID_EVENT_END, *_MIXED_COLLATIONS})
+_DATABASE_OPTIONS: Final = ("DEFAULT", "CHARACTER", "CHARSET", "COLLATE", "COMMENT")
+_BINARY_TYPES: Final = ("BLOB", "BINARY", "BIT")  # the ends of type names
 
 
 @dataclass(slots=True)
@@ -86,6 +65,8 @@ class Script:
     refused_mode: Error | None = None  # why the script's current sql_mode is not in effect
     accounts: DumpedAccounts = field(default_factory=DumpedAccounts)
     routine_rows: list[str] = field(default_factory=list)  # the names in `mysql.proc`
+    key_names: dict[str, ForeignKeyNames] = field(default_factory=lambda: defaultdict(ForeignKeyNames))  # by database
+    target: Server = field(init=False)
     transactions: Transactions = field(init=False)
     counts: RowCounts = field(init=False)
     warnings: Warnings = field(init=False)
@@ -93,6 +74,7 @@ class Script:
     views: PendingViews = field(init=False)
 
     def __post_init__(self) -> None:
+        self.target = server_of(self.link)
         self.failures = Failures(self.link, self.name, self.options, self.report, self.origin, self.computing)
         self.views = PendingViews(self.link, self.report, self.failures)
         self.transactions = Transactions(self.link, self.name)
@@ -129,7 +111,7 @@ class Script:
             return
         account = syntax.ACCOUNT.match(piece.sql)
         in_both_dialects = account and "MariaDB" in self.origin.version  # mariadb-dump also writes MySQL's form
-        if syntax.SKIPPED_WRITE.match(piece.sql) and not in_both_dialects and is_faunadb(self.link):
+        if syntax.SKIPPED_WRITE.match(piece.sql) and not in_both_dialects and self.target.is_faunadb:
             self.report.left_out.append(f"line {piece.line}: {summary(piece)}, which is in a comment for another server version")
             return
         if self.refused_mode and (program := syntax.PROGRAM.match(piece.sql)) and program["kind"].upper() != b"VIEW":
@@ -154,29 +136,11 @@ class Script:
             self.transactions.begin_batch()
             if name_in(insert) == "proc" and self.origin.version and holds_accounts(self.link, self._table_in(insert)[0]):
                 piece = self._with_adapted_routines(piece)
-        table = syntax.TABLE.match(piece.sql)
-        if insert is None and default_collation(self.origin.version) and is_faunadb(self.link):
-            piece = self._for_later_server(piece, is_table=table is not None)
-        if insert is None and b"_0900_" in piece.sql:
-            self.with_0900.add(self.database)
-        if table is not None:
-            self._define(piece, self._table_in(table), creates=table["verb"].upper() == b"CREATE")
-        elif sequence := syntax.SEQUENCE.match(piece.sql):
-            self._define_sequence(piece, name_in(sequence))
-        else:
-            piece = piece if insert else self._adapted(piece, splitter)
             self._run(piece, insert)
-            if self.origin.version and (position := syntax.SETVAL.match(piece.sql)) and name_in(position) in self.sequences:
-                sequence_tables.restart_before_start(self.link, name_in(position), int(position["value"]))
-        if (
-            self.origin.from_mysql_8
-            and insert is None
-            and (defined := table or syntax.PROGRAM.match(piece.sql))
-            and is_mariadb(self.link)
-        ):
-            text = piece.sql.decode("utf-8", "replace")
-            notes = default_collation_notes(text) + difference_notes(text)
-            self.report.notes += [f"line {piece.line}: {name_in(defined)}: {note}" for note in notes]
+        elif syntax.WRITES.match(piece.sql) and not syntax.TEXT_RULES.search(piece.sql):
+            self._run(piece, None)
+        else:
+            self._adapt_and_run(piece, splitter)
         if syntax.SET.match(piece.sql):
             self.origin.see_settings(piece.sql)
             if syntax.WARNING_SETTINGS.search(piece.sql):
@@ -189,7 +153,7 @@ class Script:
 
     def _change_account(self, piece: Piece) -> None:
         """Run an account statement.  A refused MySQL statement is skipped and reported if it would only have added access."""
-        from_mysql = self.origin.from_mysql_8 and is_mariadb(self.link)
+        from_mysql = self.origin.server.is_mysql_8 and self.target.is_mariadb
         if self.accounts.own_user is None:
             self.accounts.own_user = _own_user(self.link)
         if self.origin.version and self.accounts.omits(piece.sql, from_mysql=from_mysql):
@@ -245,43 +209,50 @@ class Script:
             self.report.notes.append(f"line {piece.line}: {merged}")
         self.renamed = name
 
-    def _for_later_server(self, piece: Piece, *, is_table: bool) -> Piece:
-        """Keep the meaning that a statement has on MySQL 8 or MariaDB 11."""
-        text, collation = piece.sql.decode("utf-8", "surrogateescape"), default_collation(self.origin.version)
-        if is_table and not self.has_collation and f"COLLATE={collation}" in text:
-            self._set_defaults(f"COLLATE {collation}".encode(), is_guess=True)
-        if is_table and self.origin.from_mysql_8:
-            text = with_json_columns(text)
-        if syntax.SET.match(piece.sql):  # fractional seconds are truncated here by default
-            text = re.sub(r",?\bTIME_TRUNCATE_FRACTIONAL\b", "", text)
-        text = with_default_collation(text, self.origin.version, lambda scope: value_of(self.link, f"SELECT @@collation_{scope}"))
-        return replace(piece, sql=text.encode("utf-8", "surrogateescape"))
+    def _adapt_and_run(self, piece: Piece, splitter: Splitter) -> None:
+        tree = Tree(piece.sql.decode("utf-8", "surrogateescape"), backslash_escapes=splitter.backslash_escapes)
+        table, program, into = syntax.TABLE.match(piece.sql), syntax.PROGRAM.match(piece.sql), self.options.into
+        context = Context(
+            self.origin.server,
+            self.target,
+            self.renamed or self.source,
+            self.database if program else into or "",
+            lambda scope: value_of(self.link, f"SELECT @@collation_{scope}"),
+            self.key_names[self._table_in(table)[0] if table else ""].is_taken,
+            self.sequences if into else (),
+            {*self.computing, *[name for _, name in self.counts.created]} if tree.kind == "VIEW" else (),
+        )
+        implied = context.source.default_collation()
+        if table and implied and not self.has_collation and self.target.is_faunadb and f"COLLATE={implied}".encode() in piece.sql:
+            self._set_defaults(f"COLLATE {implied}".encode(), is_guess=True)
+        if into and tree.kind in ("DATABASE", "SCHEMA") and tree.name.key not in _DATABASE_OPTIONS:
+            tree.name.text = quote_name(into) if context.database in ("", tree.name.value) else tree.name.text
+        adapted, losses = adapt(tree, context)
+        if "_0900_" in str(adapted):
+            self.with_0900.add(self.database)
+        subject = f"line {piece.line}" + (f": {name_in(named)}" if (named := table or program) else "")
+        if table:
+            if not self._define(piece, self._table_in(table), tree, adapted, losses):
+                return
+        elif not self._run(replace(piece, sql=str(adapted).encode("utf-8", "surrogateescape")), None):
+            return
+        record(self.report, subject, [*losses, *map(Note, notes_on(adapted, context))])
+        if program:
+            self._see_program(subject, name_in(program), tree)
+        elif tree.kind == "SEQUENCE":
+            self.sequences.add(tree.name.value)
+        elif self.origin.version and (position := syntax.SETVAL.match(piece.sql)) and name_in(position) in self.sequences:
+            sequence_tables.restart_before_start(self.link, name_in(position), int(position["value"]))
 
-    def _adapted(self, piece: Piece, splitter: Splitter) -> Piece:
-        """Return the statement with the target database in place of the dump's, and with MySQL's JSON types in a view."""
-        into, source, sql = self.options.into, self.renamed or self.source, piece.sql
-        if into and (altered := syntax.ALTER_DATABASE.match(sql)) and source in ("", name_in(altered)):
-            sql = sql[: altered.start("name")] + quote_name(into).encode() + sql[altered.end("name") :]
-        elif program := syntax.PROGRAM.match(sql):
-            text = sql.decode("utf-8", "surrogateescape")
-            self.computing.append(name_in(program))
-            for quoted in syntax.DEFINER.findall(program[0].decode("utf-8", "replace")):
-                if (definer := Definer(*[each.replace("``", "`") for each in quoted])).user != ROOT:
-                    self.definers.setdefault(definer[:2], definer)
-            self.has_programs |= program["kind"].upper() != b"VIEW"
-            if self.database:
-                text, notes = with_database_renamed(text, source, self.database, backslash_escapes=splitter.backslash_escapes)
-                if program["kind"].upper() == b"VIEW" and "with " in text and self.origin.is_other_server:
-                    notes += shadowed_table_notes(text, {name for _, name in self.counts.created} | set(self.computing))
-                if self.origin.is_other_server:
-                    notes += legacy_text_notes(text, value_of(self.link, "SELECT @@character_set_client") or "utf8")
-                self.report.notes += [f"line {piece.line}: {name_in(program)}: {note}" for note in notes]
-            if self.origin.from_mysql_8 and program["kind"].upper() == b"VIEW" and is_faunadb(self.link):
-                text = with_json_types(text)
-            if self.origin.from_mysql_8:
-                text = with_mysql_tokens(text)
-            sql = text.encode("utf-8", "surrogateescape")
-        return replace(piece, sql=sql)
+    def _see_program(self, subject: str, name: str, tree: Tree) -> None:
+        self.computing.append(name)
+        self.has_programs |= tree.kind != "VIEW"
+        user = tree.top.find("DEFINER", "=").next.next
+        if user.next.kind == VARIABLE and user.value != ROOT:
+            self.definers.setdefault((user.value, user.next.value), Definer(user.value, user.next.value))
+        if self.origin.server.is_other:
+            charset = value_of(self.link, "SELECT @@character_set_client") or "utf8"
+            record(self.report, subject, map(Note, legacy_text(str(tree), charset)))
 
     def _set_defaults(self, clauses: bytes, *, is_guess: bool = False) -> None:
         """Give a database that `--into` has created the source's character set and collation."""
@@ -291,7 +262,7 @@ class Script:
         self.has_collation |= bool(clauses.strip()) and not is_guess
         if into and clauses.strip() and self.databases.is_new(into):
             try:
-                lost = make(self.link.run, f"ALTER DATABASE {quote_name(into)} {clauses.decode()}")
+                lost = make(self.link.run, f"ALTER DATABASE {quote_name(into)} {clauses.decode()}", Context(target=self.target))
             except Error as problem:
                 lost = [problem.message]
             self.report.left_out += [f"the database's collation: {what}" for what in lost]
@@ -321,47 +292,30 @@ class Script:
             self.database = self.source = name
         return True
 
-    def _define(self, piece: Piece, name: TableName, *, creates: bool) -> None:
-        """Run CREATE TABLE or ALTER TABLE, and report the clauses that do not take effect."""
-        text, lost = piece.sql.decode("utf-8", "surrogateescape"), list[str]()
-        table = name[1]
-        if creates and self.origin.version:
-            text = with_explicit_null(text)
-        if "/*!" in text or "geomcollection" in text:
-            text, lost = from_mysql(text) if is_mariadb(self.link) else (text, [])
-        if self.options.into is not None:
-            text = with_local_sequences(text, self.sequences)
-            text, notes = with_database_renamed(text, self.renamed or self.source, self.options.into)
-            self.report.notes += [f"line {piece.line}: {table}: {note}" for note in notes]
+    def _define(self, piece: Piece, name: TableName, dumped: Tree, tree: Tree, losses: list[str]) -> bool:
+        """Run an adapted CREATE TABLE or ALTER TABLE, and add to its `losses`; return whether it has defined a table."""
+        table, creates = name[1], tree.verb == "CREATE"
         try:
-            lost += make(partial(self._run_definition, name, creates=creates), text) + lost_encryption(text)
+            losses += create(partial(self._run_definition, name, creates=creates), tree)
         except Error as problem:
             if creates:
                 problem = Error(problem.errno, creation_failure(table, problem))
                 self.failures.not_created[table] = f"line {piece.line}: {problem.message}"
             self.failures.skip_or_stop(problem, piece)
-            return
-        if holds_accounts(self.link, name[0]):  # no table was created
-            return
-        if self.origin.charset == "binary" and CHARSET_REPLACED in lost:
+            return False
+        if holds_accounts(self.link, name[0]):
+            return False
+        if self.origin.charset == "binary" and CHARSET_REPLACED in losses:
             raise InterfaceError(0, f"{self.name}: {table} has gb18030 text; dump with --default-character-set=utf8mb4")
-        self.report.left_out += [f"line {piece.line}: {table}: {what}" for what in lost]
-        if self.options.encoding not in (None, "utf-8", "utf8") and syntax.BINARY_TYPE.search(masked(text)):
+        is_binary = any(each.type.key.endswith(_BINARY_TYPES) or each.type.key.startswith(GEOMETRIES) for each in tree.columns)
+        if is_binary and self.options.encoding not in (None, "utf-8", "utf8"):
             self.report.notes.append(f"{table}: --encoding also converts, and so damages, binary values; dump with --hex-blob")
-        losses = self.origin.see_table(table, piece.sql.decode("utf-8", "replace"), creates=creates)
-        self.report.notes += [f"{table}: {note}" for note in losses]
-        if creates and sequence_tables.is_sequence(text):
+        record(self.report, table, map(Note, self.origin.see_table(table, dumped)))
+        self.key_names[name[0]].add(tree)
+        if creates and tree.options.find("SEQUENCE", "=").next.next.text == "1":
             self.sequence_tables.append((self.database, table))
-        self.computing += [table] if has_expressions(text) else []
-
-    def _define_sequence(self, piece: Piece, name: str) -> None:
-        try:
-            lost = make(self._run_text, piece.sql.decode("utf-8", "surrogateescape"))
-        except Error as problem:
-            self.failures.skip_or_stop(problem, piece)
-            return
-        self.sequences.add(name)
-        self.report.left_out += [f"line {piece.line}: {what}" for what in lost]
+        self.computing += [table] if has_expressions(tree) else []
+        return True
 
     def _run_text(self, sql: str) -> Answer:
         return self.link.run_bytes(sql.encode("utf-8", "surrogateescape")).raise_pending_error()
@@ -377,7 +331,8 @@ class Script:
             self.counts.created.add(table)
         self.counts.count_dropped_duplicates(table, answer)
 
-    def _run(self, piece: Piece, insert: re.Match[bytes] | None) -> None:
+    def _run(self, piece: Piece, insert: re.Match[bytes] | None) -> bool:
+        """Run a statement; return False if it is left out."""
         sets_mode = syntax.SET.match(piece.sql) and not syntax.WRITES.match(piece.sql) and syntax.SQL_MODE.search(piece.sql)
         if sets_mode:
             self.refused_mode = None
@@ -395,14 +350,12 @@ class Script:
                     f"line {piece.line}: {summary(piece)}: {why}" for why in ineffective_program(self.link, answer)
                 ]
         except Error as problem:
-            is_adaptable = problem.errno in _ADAPTABLE or program and problem.errno == SYNTAX_ERROR
-            if view and self.views.postpone(piece, self.database):
-                return
-            if not is_adaptable or not self._made_without(piece):
-                self.failures.skip_or_stop(problem, piece)
-                if sets_mode:
-                    self.refused_mode = problem
-            return
+            if view and self.views.postpone(piece, self.database) or problem.errno in MIXED_COLLATIONS and self._is_made(piece):
+                return True
+            self.failures.skip_or_stop(problem, piece)
+            if sets_mode:
+                self.refused_mode = problem
+            return False
         if view and syntax.STAND_IN_VIEW.match(piece.sql):
             self.views.stand_ins.add(view)
         self.transactions.after(piece, answer, is_insert=insert is not None)
@@ -415,12 +368,12 @@ class Script:
             self.counts.rows[table] += self.counts.added_rows(table, insert, answer)
             if self.options.add and table not in self.counts.created and syntax.FRACTION.search(piece.sql, insert.end()):
                 self.counts.rounding.add(table)
+        return True
 
     def finish_views(self) -> None:
         self.views.finish(self._run_text, self._make, self.database)
 
-    def _made_without(self, piece: Piece) -> bool:
-        """Retry a statement with another collation, or without an unsupported clause; return whether that worked."""
+    def _is_made(self, piece: Piece) -> bool:
         try:
             self._make(piece)
         except Error:
@@ -428,8 +381,7 @@ class Script:
         return True
 
     def _make(self, piece: Piece) -> None:
-        left_out = make(self._run_text, piece.sql.decode("utf-8", "surrogateescape"))
-        self.report.left_out += [f"line {piece.line}: {what}" for what in left_out]
+        record(self.report, f"line {piece.line}", create(self._run_text, Tree(piece.sql.decode("utf-8", "surrogateescape"))))
 
 
 def _own_user(link: Link) -> str:

@@ -2,19 +2,9 @@
 
 from __future__ import annotations
 
-import re
-from typing import Final
-
 from fauna.catalog.literals import quote_name
 from fauna.exporting.snapshot import sequence_position
 from fauna.link.interface import Link
-from fauna.link.sql_text import masked
-
-_OPTION: Final = re.compile(r"\bSEQUENCE=1\s*\Z")
-
-
-def is_sequence(definition: str) -> bool:
-    return _OPTION.search(masked(definition)) is not None
 
 
 def convert(link: Link, database: str, table: str) -> bool:

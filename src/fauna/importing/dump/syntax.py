@@ -33,7 +33,6 @@ ACCOUNT: Final = re.compile(
     _BEFORE + rb"(?:(?:CREATE|ALTER|DROP|RENAME)\s+(?:OR\s+REPLACE\s+)?(?:USER|ROLE)|GRANT|REVOKE"
     rb"|SET\s+(?:DEFAULT\s+ROLE|PASSWORD))\b", re.IGNORECASE,
 )  # fmt: skip
-SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
 SETVAL: Final = re.compile(_BEFORE + rb"(?:SELECT|DO) SETVAL\(" + _NAME + rb", (?P<value>-?\d+), 0\)")
 WRITES: Final = re.compile(_BEFORE + rb"(?:UPDATE|LOAD|CALL|EXECUTE|SET\s+STATEMENT|INSERT|REPLACE|BEGIN\s+NOT)\s", re.IGNORECASE)
 # MariaDB 10.11 and FaunaDB skip the comments for MySQL 5.7 and later, and those for later releases of MariaDB.
@@ -50,14 +49,8 @@ STAND_IN_VIEW: Final = re.compile(_BEFORE + rb"(?<=/\*!50001 )CREATE VIEW " + _N
 WARNING_SETTINGS: Final = re.compile(rb"max_error_count|sql_notes|note_verbosity", re.IGNORECASE)
 FRACTION: Final = re.compile(rb"\.(?<=\d\.)0*[1-9]|e-(?<=\de-)\d")
 OMISSION: Final = re.compile(rb"-- ((?:insufficient privileges to|failed on view|WHERE: |WARNING: old server) [^\r\n]*)")
-LEGACY_CHARSET: Final = re.compile(r"\b(?:CHARSET=|CHARACTER SET )(?!utf|ucs2|latin1|binary)(\w+)")
 NAMES: Final = re.compile(_BEFORE + rb"SET\s+NAMES\s+(\w+)", re.IGNORECASE)
-BLANK_MEMBER: Final = re.compile(r"(?m)^  `(?:[^`]|``)+` (?:enum|set)\((?:'(?:[^']|'')*',)*?(?:''|'(?:[^']|'')* ')[,)]")
-GEOMETRY: Final = re.compile(r"` (?:multi)?(?:geom|point|linestring|polygon)")
-SHORT_YEAR: Final = re.compile(r"\byear\(2\)", re.IGNORECASE)
 DELETE: Final = re.compile(_BEFORE + rb"DELETE\s", re.IGNORECASE)
-BINARY_TYPE: Final = re.compile(r"\s(?:\w*blob|(?:var)?binary\(|bit\b|geometry|point|linestring|polygon)", re.IGNORECASE)
-TIMESTAMP: Final = re.compile(r"\btimestamp\b", re.IGNORECASE)
 SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
 SQL_MODE: Final = re.compile(rb"(?<![\w@])(?:@@)?sql_mode\s*:?=", re.IGNORECASE)  # in a SET statement
 BEGIN: Final = re.compile(_BEFORE + rb"(?:START\s+TRANSACTION|BEGIN(?!\s+NOT\b))\b", re.IGNORECASE)
@@ -67,7 +60,6 @@ MAY_ROLL_BACK: Final = re.compile(
 )
 COLLATE: Final = re.compile(rb"\bCOLLATE[\s='`]+(\w+)", re.IGNORECASE)
 SECTION: Final = re.compile(rb"-- Dumping (routines|events) for database")
-FLOAT_COLUMN: Final = re.compile(r"""[(,]\s*(`_*`|"_*"|\w+)\s+float\b(?!\s*\()""", re.IGNORECASE)  # in masked text
 # Replication statements: they concern the old server's log, not the data, and need replication privileges.
 REPLICATION: Final = re.compile(_BEFORE + rb"SET\s+@@GLOBAL\.GTID_PURGED|" + _BEFORE + rb"CHANGE\s+MASTER\s", re.IGNORECASE)
 PROGRAM: Final = re.compile(
@@ -77,22 +69,16 @@ PROGRAM: Final = re.compile(
 )  # fmt: skip
 # mysqldump pauses the statistics while it loads them; a failed import would leave them off.
 PAUSES_STATISTICS: Final = re.compile(_BEFORE + rb"SET GLOBAL INNODB_STATS_AUTO_RECALC=(?:OFF|@OLD_)")
-DEFINER: Final = re.compile(r"DEFINER=`((?:[^`]|``)+)`@`((?:[^`]|``)+)`")
-ALTER_DATABASE: Final = re.compile(
-    _BEFORE + rb"ALTER\s+(?:DATABASE|SCHEMA)\s++(?!(?:DEFAULT|CHARACTER|CHARSET|COLLATE|COMMENT)\b)(?P<name>" + _NAME + rb")",
-    re.IGNORECASE,
-)
+TEXT_RULES: Final = re.compile(rb"collate|charset|character|using", re.IGNORECASE)
 TEXT_DEFAULTS: Final = re.compile(
     rb"COMMENT[\s=]*'(?:[^'\\]|\\.|'')*'|\b((?:CHARACTER\s+SET|CHARSET|COLLATE)[\s=]+[\w'`]+)", re.I
 )
 # The comments of mysqldump, phpMyAdmin and `faunadb export` that describe the source database.
 SOURCE: Final = re.compile(rb"-- (?:Host: \S* +Database: ([^\r\n]+)|Database: `(.+)`|(.+), by faunadb export)")
 SOURCE_COLLATION: Final = re.compile(rb"-- Database collation: (\w+)")
-MYSQL_8: Final = re.compile(rb"-- Server version:?\s+(?:[89]|\d\d)\.(?![^\n]*MariaDB)")
 SERVER: Final = re.compile(rb"-- Server version:?\s+([\w.-]+)")
 FIRST_COMMENT: Final = re.compile(rb"-- (?:MySQL|MariaDB) dump [\d.-]+.*, for |-- .+, by faunadb export\s*\Z")
 LAST_COMMENTS: Final = (b"-- Dump completed", b"-- complete")  # of mysqldump, and of `faunadb export`
-VERSIONED: Final = re.compile(r"\bWITH\s+SYSTEM\s+VERSIONING\b", re.IGNORECASE)
 
 
 def is_trigger_or_event(piece: Piece) -> bool:

@@ -8,7 +8,7 @@ from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.client.statements import Piece
-from fauna.importing.definitions import run_in_dependency_order
+from fauna.foreign.creation import run_in_dependency_order
 from fauna.importing.dump.failures import Failures
 from fauna.importing.dump.row_counts import TableName
 from fauna.importing.report import Report

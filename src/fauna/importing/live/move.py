@@ -5,7 +5,6 @@ Triggers and events are created after the last round, so that they do not act tw
 
 from __future__ import annotations
 
-import re
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -15,7 +14,8 @@ from typing import Final
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.catalog.schema import is_reserved
 from fauna.exporting.snapshot import Column, Snapshot, definer_clause
-from fauna.importing.definitions import run_in_dependency_order
+from fauna.foreign import Tree
+from fauna.foreign.creation import run_in_dependency_order
 from fauna.importing.live.accounts import AccountCopy, must_hold_everything
 from fauna.importing.live.changed_keys import ChangedKeys, Name, condition
 from fauna.importing.report import Report
@@ -28,8 +28,6 @@ _KEYS_AT_ONCE: Final = 200
 _IDLE_S, _CAUGHT_UP_S = 0.1, 1.0
 _INEXACT_KEYS: Final = frozenset({"float", "double", "enum", "set"})  # the stream's text may not find their rows
 _PAST_EVENT: Final = "Event execution time is in the past"
-_COUNTER: Final = re.compile(r"^\) ENGINE=\w+ AUTO_INCREMENT=(\d+)", re.MULTILINE)
-_TIME_ZONE: Final = re.compile(r"^\) ENGINE=.* TIME_ZONE ?= ?('[^']*')", re.MULTILINE)
 
 
 class _Source(Snapshot):
@@ -119,9 +117,10 @@ class Move:
                 raise InterfaceError(problem.errno, f"{'.'.join(name)} cannot be created: {problem.message}") from None
             self._columns[name] = source.columns(name[1])
             self._generated[name] = [each for each in source.columns(name[1], computed=True) if each.generated]
-            if zone := _TIME_ZONE.search(definition):
-                self.report.notes.append(f"{name[1]}: its expressions use each session's time zone on a cluster, not {zone[1]}")
-            self._keys[name] = self._key_of(name, definition)
+            tree = Tree(definition)
+            if zone := tree.options.find("TIME_ZONE", "=").next.next:
+                self.report.notes.append(f"{name[1]}: its expressions use each session's time zone on a cluster, not {zone.text}")
+            self._keys[name] = self._key_of(name, tree)
         for name in tables:
             self._use(name[0])
             copied = mysql_server.copy_rows(self._target, source, name[1], self.report, lambda count: None, stable=True)
@@ -142,11 +141,11 @@ class Move:
             self._target.run(self._source.shown("SEQUENCE", name).replace("CREATE ", "CREATE OR REPLACE ", 1))
             self._target.run(self._source.position(name))
 
-    def _key_of(self, name: Name, definition: str) -> list[Column]:
+    def _key_of(self, name: Name, tree: Tree) -> list[Column]:
         """Return the columns of the primary key, or none if the change stream's values of them would not find a row."""
         names = [row[4] for row in self._source.link.run(f"SHOW KEYS FROM {quote_name(name[1])}").rows if row[2] == "PRIMARY"]
         key = [each for each in self._columns[name] if each.name in names and each.data_type not in _INEXACT_KEYS]
-        is_secret = any(re.search(rf"\n  {re.escape(quote_name(each))} .*\b(ENCRYPTED|HASHED)\b", definition) for each in names)
+        is_secret = any(each.has("ENCRYPTED", "HASHED") for each in tree.columns if each.name.value in names)
         return key if len(key) == len(names) and not is_secret else []
 
     # ── rounds ──
@@ -240,9 +239,10 @@ class Move:
                 "run the import again",
             )
         self.report.notes += self._source.empty_members(name)
-        wanted, held = [_COUNTER.findall(next(iter(link.run(f"SHOW CREATE TABLE {table}").rows))[1]) for link in links]
+        trees = [Tree(next(iter(link.run(f"SHOW CREATE TABLE {table}").rows))[1]) for link in links]
+        wanted, held = [tree.options.find("AUTO_INCREMENT", "=").next.next.text for tree in trees]
         if wanted and wanted != held:
-            self._target.run(f"ALTER TABLE {table} AUTO_INCREMENT = {wanted[0]}")
+            self._target.run(f"ALTER TABLE {table} AUTO_INCREMENT = {wanted}")
 
     def _create_view(self, name: Name) -> str:
         self._use(name[0])

@@ -10,57 +10,40 @@ from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.definers import definers
-from fauna.exporting.portable import set_sql_mode
 from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot, is_generated
 from fauna.exporting.visibility import hidden_objects
+from fauna.foreign import Context, Note, Tree, adapt
+from fauna.foreign.creation import create, make, run_in_dependency_order
+from fauna.foreign.notes import dialect_notes, has_expressions, legacy_text, notes_on, wide_doubles
+from fauna.foreign.portable import set_sql_mode
+from fauna.foreign.tables import FLAT_GEOMETRY, nullable_counter
 from fauna.importing import invalid_members, stand_ins
-from fauna.importing.default_collations import with_default_collation
 from fauna.importing.definitions import (
     CHECK_FAILED,
     EXPRESSION_ADVICE,
     EXPRESSION_ERRORS,
     FAILED_CHECK_ADVICE,
-    FLAT_GEOMETRY,
     TABLE_EXISTS,
+    ForeignKeyNames,
     collation_notes,
     creation_failure,
-    default_collation_notes,
-    dropped_default_notes,
     duplicate_cause,
-    from_mysql,
-    full_text_notes,
     hidden_function_notes,
     ineffective_program,
-    legacy_text_notes,
-    make,
     missing_parent_notes,
-    nullable_counter,
-    run_in_dependency_order,
+    record,
     scheduler_notes,
-    shadowed_table_notes,
-    wide_double_notes,
-    with_explicit_null,
+    server_of,
 )
 from fauna.importing.empty_database import Databases
-from fauna.importing.mysql_expressions import (
-    dialect_notes,
-    difference_notes,
-    has_expressions,
-    time_zone_notes,
-    with_json_columns,
-    with_json_types,
-    with_mysql_tokens,
-)
-from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report, Table
 from fauna.importing.server.checksums import Checksums
 from fauna.importing.server.system_zone import zone_on
 from fauna.importing.server.views import view_notes
-from fauna.importing.substitutes import lost_encryption, with_local_sequences
 from fauna.importing.target import RefusedRow, Row, insert, set_modes, value_of
 from fauna.link.exceptions import Error, InterfaceError
-from fauna.link.interface import Answer, Link
+from fauna.link.interface import Link
 from fauna.link.server_kind import is_faunadb, is_mariadb
 
 _TRANSACTIONAL: Final = frozenset({"innodb", "rocksdb", "tokudb", "ndbcluster", "xtradb", ""})
@@ -131,8 +114,8 @@ def _must_have_free_names(link: Link, old: Snapshot, report: Report) -> None:
 
 
 def _make_database(link: Link, old: Snapshot, into: str) -> list[str]:
-    collation = old.collation()
-    lost = make(link.run, f"CREATE DATABASE IF NOT EXISTS {quote_name(into)} COLLATE {_collation_name(collation)}")
+    creation = f"CREATE DATABASE IF NOT EXISTS {quote_name(into)} COLLATE {quote_plain(old.collation())}"
+    lost = make(link.run, creation, Context(target=server_of(link)))
     link.run(f"USE {quote_name(into)}")
     query = "SELECT schema_comment FROM information_schema.schemata WHERE schema_name = DATABASE() AND schema_comment <> ''"
     options = []
@@ -145,9 +128,9 @@ def _make_database(link: Link, old: Snapshot, into: str) -> list[str]:
     return [f"the database's collation: {what}" for what in lost] + options
 
 
-def _collation_name(collation: str) -> str:
-    """Quote a collation only if necessary, because substitutes do not look inside quotes."""
-    return collation if collation.isidentifier() else quote_plain(collation)
+def _context(link: Link, old: Snapshot, into: str) -> Context:
+    collation_of = {"database": old.collation()}.get
+    return Context(server_of(old.link), server_of(link), old.database, into, collation_of, relations=old.objects())
 
 
 def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float, str], None]) -> None:
@@ -155,9 +138,10 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
     tables = [name for name, kind in objects.items() if kind in ("BASE TABLE", "SYSTEM VERSIONED")]
     total, done = max(sum(sizes[table][0] for table in tables), 1), 0
     sequences = [name for name, kind in objects.items() if kind == "SEQUENCE"]
-    computing = []
+    computing, key_names = [], ForeignKeyNames()
+    context = replace(_context(link, old, ""), sequences=sequences, is_key_taken=key_names.is_taken)
     for name in sequences:
-        report.left_out += make(link.run, old.shown("SEQUENCE", name))
+        report.left_out += make(link.run, old.shown("SEQUENCE", name), context)
         link.run(old.position(name))
     for name in tables:
         if sizes[name][1] not in _TRANSACTIONAL:
@@ -170,7 +154,8 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
         def on_progress(count: int, done: int = done, name: str = name) -> None:
             progress(min((done + count) / total, 1.0), f"{name}: {count:,} rows")
 
-        if has_expressions(_create_table(link, old, name, sequences, report)):
+        key_names.add(tree := _create_table(link, old, name, context, report))
+        if has_expressions(tree):
             computing.append(name)
         report.left_out += old.unreadable(name) + old.unconvertible(name)
         report.notes += old.empty_members(name)
@@ -179,7 +164,7 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
     collation = value_of(link, "SELECT @@collation_connection") or ""
     computing += bring_programs(link, old, report)
     views = _bring_views(link, old, [name for name, kind in objects.items() if kind == "VIEW"], report)
-    _set_collation(link, collation)
+    _set_collation(link, collation, context)
     report.notes += stand_ins.provide(link, definers(old), report.database)
     if views:
         progress(1.0, "comparing the views")
@@ -196,84 +181,50 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
 
 def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) -> dict[str, str]:
     """Create the views; return the source's definitions of those that the target accepts."""
-    views, objects = old.views(names, report.left_out), old.objects()
+    views, context = old.views(names, report.left_out), _context(link, old, report.database)
 
-    def create(name: str) -> str:
-        text, notes = with_database_renamed(_with_collations(link, old, views[name]), old.database, report.database)
-        if not old.is_mariadb and is_faunadb(link):
-            text = with_json_types(text)
+    def create_view(name: str) -> str:
+        tree, losses = adapt(Tree(views[name]), context)
         try:
-            lost = _set_collation(link, old.shown("VIEW", name, 3))
-            lost += make(link.run, text)
+            losses += _set_collation(link, old.shown("VIEW", name, 3), context) + create(link.run, tree)
         except Error as problem:
             return problem.message
-        report.left_out += [f"the view {name}: {what}" for what in lost]
-        if _changes_default_collation(link, old):
-            notes += default_collation_notes(text) + difference_notes(text)
-        notes += [] if old.is_faunadb else shadowed_table_notes(text, objects)
-        report.notes += [f"the view {name}: {note}" for note in notes]
+        record(report, f"the view {name}", [*losses, *map(Note, notes_on(tree, context))])
         return ""
 
-    failed = run_in_dependency_order({name: name for name in views}, create)
+    failed = run_in_dependency_order({name: name for name in views}, create_view)
     report.left_out += [f"the view {name}: {why}" for name, why in failed.items()]
     return {name: text for name, text in views.items() if name not in failed}
 
 
-def _with_collations(link: Link, old: Snapshot, definition: str, program: Program | None = None) -> str:
-    if not is_faunadb(link):
-        return definition
-
-    def collation_of(scope: str) -> str | None:
-        if scope == "connection":
-            return program.collation if program else None
-        return program.database_collation if program else old.collation()
-
-    return with_default_collation(definition, old.strings("SELECT VERSION()")[0], collation_of)
-
-
-def _changes_default_collation(link: Link, old: Snapshot) -> bool:
-    return not old.is_mariadb and is_mariadb(link) and not old.strings("SELECT VERSION()")[0].startswith("5.")
-
-
-def _set_collation(link: Link, collation: str) -> list[str]:
+def _set_collation(link: Link, collation: str, context: Context) -> list[str]:
     """Set the character set and collation of literals; return what the target lacks."""
     try:
-        return make(link.run, f"SET collation_connection = {quote_plain(collation)}")
+        return make(link.run, f"SET collation_connection = {quote_plain(collation)}", context)
     except Error as problem:
         link.run("SET NAMES utf8mb4")
         return [f"the collation {collation} of its literals: {problem.message}"]
 
 
-def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], report: Report) -> str:
+def _create_table(link: Link, old: Snapshot, name: str, context: Context, report: Report) -> Tree:
     """Create the table, and return its definition."""
-    definition, lost = with_local_sequences(old.table_definition(name, report.notes), sequences), list[str]()
-    counter = nullable_counter(definition)
+    tree = Tree(old.table_definition(name, report.notes))
+    counter = column.name.text if (column := nullable_counter(tree)) else ""
     if counter and old.strings(f"SELECT 1 FROM {quote_name(name)} WHERE {counter} IS NULL LIMIT 1"):
         raise InterfaceError(
             0, f"{report.source}, {name}: the AUTO_INCREMENT column {counter} holds NULL, which an INSERT replaces by a number; "
             f"number those rows or remove AUTO_INCREMENT in the source; {_UNDONE}"
         )  # fmt: skip
-    definition = with_explicit_null(_with_collations(link, old, definition))
-    report.notes += [f"{name}: {note}" for note in dropped_default_notes(definition) if not old.is_mariadb]
-    report.notes += [
-        f"{name}: {note}" for note in full_text_notes(definition) + time_zone_notes(definition) if not old.is_faunadb
-    ]
-    report.notes += [f"{name}: {note}" for note in wide_double_notes(definition)]
-    if not old.is_mariadb and is_faunadb(link):
-        definition = with_json_columns(definition)
-    if _changes_default_collation(link, old):
-        report.notes += [f"{name}: {note}" for note in default_collation_notes(definition) + difference_notes(definition)]
-    if not old.is_mariadb and is_mariadb(link):
-        definition, lost = from_mysql(definition)
-        if not any(FLAT_GEOMETRY in each for each in lost):
-            report.notes += _spatial_notes(old, name)
+    tree, losses = adapt(tree, context)
+    if context.source.is_mysql and context.target.is_mariadb and not any(FLAT_GEOMETRY in each for each in losses):
+        report.notes += _spatial_notes(old, name)
     try:
-        lost += make(link.run, definition) + lost_encryption(definition)
+        losses += create(link.run, tree)
     except Error as problem:
         hint = _UNREAD_MEMBERS * (problem.errno == _DUPLICATE_MEMBER and "?" in problem.message)
         raise InterfaceError(problem.errno, f"{report.source}: {creation_failure(name, problem)}{hint}; {_UNDONE}") from None
-    report.left_out += [f"{name}: {what}" for what in lost]
-    return definition
+    record(report, name, [*losses, *map(Note, [*notes_on(tree, context), *wide_doubles(tree)])])
+    return tree
 
 
 def _spatial_notes(old: Snapshot, table: str) -> list[str]:
@@ -409,57 +360,45 @@ def _literal(value: str | bytes) -> str:
 def bring_programs(link: Link, old: Snapshot, report: Report) -> list[str]:
     """Copy the stored programs, and return their names."""
     before = value_of(link, "SELECT @@sql_mode") or "", value_of(link, "SELECT @@time_zone") or "SYSTEM"
-    created = []
+    created, common = [], _context(link, old, report.database)
     for program in programs(old, report.left_out):
-        text, notes = with_database_renamed(
-            _with_collations(link, old, program.text, program),
-            old.database,
-            report.database,
-            backslash_escapes=program.backslash_escapes,
-        )
-        if not old.is_mariadb and is_mariadb(link):
-            text = with_mysql_tokens(text)
-            notes += difference_notes(text)
-        notes += [] if old.is_faunadb else legacy_text_notes(text, program.collation.partition("_")[0])
-        if "??" in text and not program.collation.startswith("utf8mb4"):
+        context = replace(common, collation_of={"connection": program.collation, "database": program.database_collation}.get)
+        tree, losses = adapt(Tree(program.text, backslash_escapes=program.backslash_escapes), context)
+        notes = [
+            *notes_on(tree, context),
+            *legacy_text(program.text, program.collation.partition("_")[0]) * context.source.is_other,
+        ]
+        if "??" in program.text and not program.collation.startswith("utf8mb4"):
             notes.append("the source may show characters outside its creator's character set as ?; a dump keeps them")
         try:
             zone = zone_on(link, old.link, program.time_zone) if is_faunadb(link) else program.time_zone
             _set(link, program.sql_mode, zone or before[1])
-            lost = _create_program(link, program._replace(text=text))
+            losses += _create_program(link, program, tree, context) + list(map(Note, notes))
             created.append(program.name)
-            report.notes += [f"{program.what} {program.name}: {note}" for note in notes]
         except Error as problem:
-            lost = [problem.message]
-        report.left_out += [f"{program.what} {program.name}: {what}" for what in lost]
+            losses = [problem.message]
+        record(report, f"{program.what} {program.name}", losses)
     _set(link, *before)
     return created
 
 
-def _create_program(link: Link, program: Program) -> list[str]:
+def _create_program(link: Link, program: Program, tree: Tree, context: Context) -> list[str]:
     """Create the program with its original collations.  Its variables take the database's collation at creation time."""
-    lost = _set_collation(link, program.collation)
+    lost = _set_collation(link, program.collation, context)
     current = value_of(link, "SELECT default_collation_name FROM information_schema.schemata WHERE schema_name = DATABASE()")
     if current == program.database_collation:
-        return lost + _make_program(link, program.text)
+        return lost + ineffective_program(link, link.run(str(tree)))
     alter = f"ALTER DATABASE {quote_name(value_of(link, 'SELECT DATABASE()') or '')} COLLATE"
     try:
-        lost += make(link.run, f"{alter} {quote_plain(program.database_collation)}")
+        lost += make(link.run, f"{alter} {quote_plain(program.database_collation)}", context)
     except Error as problem:
-        lost += _make_program(link, program.text)
+        lost += ineffective_program(link, link.run(str(tree)))
         return [*lost, f"the collation {program.database_collation} of its variables: {problem.message}"]
     try:
-        lost += _make_program(link, program.text)
+        lost += ineffective_program(link, link.run(str(tree)))
     finally:
         link.run(f"{alter} {quote_plain(current or '')}")
     return lost
-
-
-def _make_program(link: Link, text: str) -> list[str]:
-    """Run CREATE, if necessary with other collations; return what was replaced or has no effect."""
-    answers: list[Answer] = []
-    replaced = make(lambda sql: answers.append(link.run(sql)), text)
-    return replaced + ineffective_program(link, answers[-1])
 
 
 def _set(link: Link, sql_mode: str, time_zone: str) -> None:

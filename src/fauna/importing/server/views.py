@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import re
 import time
 from collections import deque
 from collections.abc import Iterator
@@ -12,23 +11,21 @@ from typing import Any, Final
 
 from fauna.catalog.literals import quote_name
 from fauna.exporting.snapshot import Column, Snapshot
+from fauna.foreign import Tree
 from fauna.importing.server.checksums import Checksums
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
 from fauna.link.server_kind import is_mariadb
-from fauna.link.sql_text import masked
+from fauna.parser.lexer import QUOTED
 
 ROWS_MAX: Final = 100_000
 _QUERY_S: Final = 5
 _TOTAL_S: Final = 60
 _DIGITS: Final = 12  # of floating-point numbers, whose sums depend on the order of rows
-_QUALIFIED_TABLE: Final = re.compile(r"\b(?:extract\(\w+|trim\(\w+ \w*'_*') from|(?:from|join) \(*(`_*`)\.", re.IGNORECASE)
-# Servers print a stored function's name in backticks.  So they do a CTE's, whose column list is followed by "as (".
-_UNREPEATABLE: Final = re.compile(
-    r"`\((?![`_,]*\) as \()|\bunix_timestamp\(\)|\b(?:(?:next|last|set)val|\w+_lock|sleep|rand|random_bytes|uuid(?:_short)?|now"
-    r"|sysdate|curdate|curtime|current_\w+|utc_\w+|user|database|connection_id)\(",
-    re.IGNORECASE,
+_UNREPEATABLE: Final = frozenset(
+    """NEXTVAL LASTVAL SETVAL SLEEP RAND RANDOM_BYTES UUID UUID_SHORT NOW SYSDATE CURDATE CURTIME USER DATABASE
+    CONNECTION_ID""".split()
 )
 
 
@@ -54,19 +51,27 @@ def _unrepeatable(old: Snapshot, views: dict[str, str]) -> set[str]:
 
     A read-only snapshot cannot protect the source instead: there MariaDB refuses to show a view that uses a sequence."""
     found: set[str] = set()
-    more = {
-        name
-        for name, text in views.items()
-        if _UNREPEATABLE.search(masked(text)) or _databases(text) - {quote_name(old.database)}
-    }
+    more = {name for name, text in views.items() if _is_unrepeatable(Tree(text), old.database)}
     while more:
         found |= more
         more = {name for name in views.keys() - found if any(quote_name(other) in views[name] for other in more)}
     return found
 
 
-def _databases(view: str) -> set[str]:
-    return {view[found.start(1) : found.end(1)] for found in _QUALIFIED_TABLE.finditer(masked(view)) if found[1]}
+def _is_unrepeatable(view: Tree, database: str) -> bool:
+    for token in view.tokens:
+        key, after = token.key, token.next
+        is_changing = key in _UNREPEATABLE or key.startswith(("CURRENT_", "UTC_")) or key.endswith("_LOCK")
+        # Servers print a stored function's name in backticks.  So they do a CTE's, whose column list is followed by "as (".
+        is_stored = token.kind == QUOTED and not after.gap and (after.next.key, after.next.next.key) != ("AS", "(")
+        if after.key == "(" and (is_changing or is_stored or key == "UNIX_TIMESTAMP" and not after.inner):
+            return True
+        while after.inner:
+            after = after.inner[0]
+        is_qualified = key in ("FROM", "JOIN") and token.up.prev.key not in ("EXTRACT", "TRIM") and after.next.key == "."
+        if is_qualified and after.value != database:
+            return True
+    return False
 
 
 def _difference(link: Link, old: Snapshot, name: str) -> str:

@@ -9,7 +9,9 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from fauna.catalog.literals import NAME_MAX, quote_name, quote_plain, sqlite_name
-from fauna.importing.definitions import make
+from fauna.foreign import Context, Tree
+from fauna.foreign.creation import make
+from fauna.importing.definitions import server_of
 from fauna.importing.files import keys
 from fauna.importing.literals import family, is_rounded
 from fauna.importing.report import Report
@@ -97,6 +99,7 @@ def _dialect(link: Link) -> Iterator[None]:
 class Schema:
     def __init__(self, link: Link, file: SqliteFile, report: Report) -> None:
         self._link = link
+        self._context = Context(target=server_of(link))
         self._file = file
         self._report = report
         self.created: set[str] = set()
@@ -221,7 +224,8 @@ class Schema:
                 self._report.notes.append(f"{table.name}.{column.name}: its default {default} {effect}")
 
     def _make(self, table: Table, definition: str) -> None:
-        self._report.notes += [f"{table.name}: {what}" for what in make(self._link.run, definition)]
+        tree = Tree(definition, backslash_escapes=False)
+        self._report.notes += [f"{table.name}: {what}" for what in make(self._link.run, tree, self._context)]
         self.created.add(table.name)
 
     def _alter(self, table: Table, change: str) -> Error | None:

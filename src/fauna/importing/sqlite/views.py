@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, sqlite_name
-from fauna.importing.definitions import run_in_dependency_order
+from fauna.foreign.creation import run_in_dependency_order
 from fauna.importing.files import dates
 from fauna.importing.literals import family
 from fauna.importing.report import Report
