@@ -6,7 +6,6 @@ bounds: its caller compares the offset at the end of the row.
 
 from __future__ import annotations
 
-import codecs
 import struct
 import time
 from collections.abc import Callable
@@ -63,12 +62,12 @@ def logged_codec(logged: LoggedColumn, column: Column) -> str:
 def text_decoder(column: Column, codec: str = "") -> Convert:
     """Return the conversion from the bytes that the server stores in a text column, by default in its character set."""
     charset = charset_of(column.sql_type.collation)
-    decode, is_padded = codecs.getdecoder(codec or charset.codec), column.sql_type.kind is Kind.CHAR
+    encoding, is_padded = codec or charset.codec, column.sql_type.kind is Kind.CHAR
     has_wide_backslash = charset.name in ("sjis", "ujis")  # SELECT returns it as the ASCII one; the codec keeps them apart
 
     def convert(raw: bytes) -> str:
         try:
-            text = decode(raw)[0]
+            text = str(raw, encoding)
         except UnicodeDecodeError:
             raise BinlogError(f"the column {column.name} holds {charset.name} bytes that have no Unicode character") from None
         if codec == "gb18030":

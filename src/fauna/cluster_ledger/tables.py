@@ -103,6 +103,8 @@ class LedgerTable(RowForm):
         if not {column.name for column in self._on_server}.issubset(order):
             raise LayoutMismatch("the binlog's row event lacks a column of the table")
         decoder, places = RowDecoder(logged, None, wanted), [order.index(column.name) for column in self._on_server]
+        if places == list(range(len(order))) and not self.table.row_key:
+            return decoder.images
         end = order.index("row_end") if len(order) > len(places) else None
         return lambda event: (
             self.stored(tuple([image[at] for at in places])) if end is None or image[end] in _OPEN_ENDS else None
