@@ -237,6 +237,14 @@ def test_a_single_shard_snapshot_leaves_the_other_shards_alone(shards, client, t
         run(client, "COMMIT")
 
 
+def test_a_single_shard_snapshot_allows_a_unique_key_that_spans_shards(client, table):
+    run(client, "CREATE TABLE d (id INT AUTO_INCREMENT PRIMARY KEY, t INT, email INT UNIQUE) PARTITION BY KEY (t)")
+    run(client, f"INSERT INTO d VALUES (1, {A}, 1)", "SET single_shard_snapshots = ON")
+    run(client, "BEGIN", f"SELECT * FROM d WHERE t = {B}", f"INSERT INTO d (t, email) VALUES ({B}, 2)")
+    assert errno(client, f"INSERT INTO d (t, email) VALUES ({B}, 1)") == 1062
+    assert run(client, "COMMIT", "SELECT email FROM d ORDER BY 1") == [(1,), (2,)]
+
+
 def test_random_statements_agree_with_planned_ones_and_mariadb(shards):
     assert sum([direct_writes.run_seed(shards, seed, 50) for seed in (1, 2)])
 

@@ -57,6 +57,7 @@ class Whole(Protocol):
 
     @property
     def has_snapshot(self) -> bool: ...
+    def may_read(self, shard: int) -> bool: ...
     def all_branches(self) -> Sequence[Branch]: ...
     def before_consistent_read(self, shard: int) -> None: ...
     def indexes_before_snapshot(self, table: Table) -> Collection[str] | None: ...
@@ -431,7 +432,7 @@ class BranchStatements(RemoteStatements):
     def check_vacated(self, lookup: Planned, params: Params) -> None:
         """Read the snapshot with the own changes. `finds` has found no row, so any row there has been removed by others."""
         whole = self.branch.whole
-        if whole.has_snapshot and not self.branch.alone:
+        if whole.may_read(self.branch.shard) and not self.branch.alone:
             if RemoteStatements(self.branch, latest=False).query(lookup, params, inline=False).fetch(1):
                 raise whole.abort(error("SNAPSHOT_CONFLICT"))
 

@@ -155,6 +155,10 @@ class ShardedTransaction:
     def has_snapshot(self) -> bool:
         return self._snapshot is not None
 
+    def may_read(self, shard: int) -> bool:
+        """Tell whether the snapshot is open, and was not chosen to leave this shard out."""
+        return self._snapshot is not None and (self.expected is None or shard in self._snapshot)
+
     def before_consistent_read(self, shard: int) -> None:
         if self.isolation is not Isolation.REPEATABLE_READ:
             return
