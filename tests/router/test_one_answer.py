@@ -190,6 +190,7 @@ PAGED = (
     "INSERT INTO post SELECT seq, seq % 3, seq * 7 % 5, seq * 11 % 4, IF(seq % 2, NULL, seq) FROM seq_1_to_90",
     "CREATE TABLE tag (post INT, name INT, KEY (post)) SELECT seq % 40 + 1 AS post, seq AS name FROM seq_1_to_90",
     "CREATE VIEW posts AS SELECT * FROM post",
+    "CREATE VIEW tagged AS SELECT id, votes, name FROM post JOIN tag ON tag.post = post.id",
 )
 
 
@@ -202,6 +203,7 @@ PAGED = (
         ("SELECT id, name FROM post LEFT JOIN tag ON tag.post = post.id ORDER BY votes", True),
         ("SELECT post FROM tag GROUP BY post ORDER BY COUNT(*)", True), ("SELECT DISTINCT votes, id DIV 2 FROM post ORDER BY votes", True),
         ("SELECT votes, id FROM post UNION SELECT day, id FROM post ORDER BY votes", True), ("SELECT id FROM posts ORDER BY votes", False),
+        ("SELECT id, name FROM tagged ORDER BY votes", True),
     ],
 )  # fmt: skip
 def test_pages_of_equal_values_neither_repeat_nor_skip_rows(group, client, query, passes):

@@ -29,6 +29,7 @@ _LISTED_MAX: Final = 65_536
 _RANGES_MAX: Final = 256  # MariaDB tests them one by one for each row
 # Estimates in rows; a round trip costs as much as transferring `_ROUND_TRIP` rows.
 _TABLE_ROWS: Final = 100_000
+_BROADCAST_ROWS: Final = 300
 _ROWS_PER_VALUE: Final = 10
 _ROWS_PER_RANGE: Final = 2_000
 _ROUND_TRIP: Final = 30
@@ -81,7 +82,9 @@ def plan_scan(layout: Layout, conditions: Sequence[Condition], wanted: Sequence[
     scans = [_along(layout, path, tuple(conditions), wanted) for path in paths]
     scan = min(scans, key=lambda each: (each.rows, not each.is_sorted))
     fetched = {*used, *layout.identity, *[part.position for part in scan.order]}
-    if any(operator in CANDIDATES for _, operator in conditions):  # a join should start with this scan
+    if layout.table.placement == "BROADCAST" and scan.rows > _BROADCAST_ROWS:  # small by design, so a join should start with it
+        scan = scan._replace(rows=_BROADCAST_ROWS, cost=_ROUND_TRIP + _BROADCAST_ROWS)
+    elif any(operator in CANDIDATES for _, operator in conditions):  # a join should start with this scan
         scan = scan._replace(rows=min(scan.rows, _ROWS_PER_RANGE), cost=scan.cost - scan.rows // 2)
     return scan._replace(fetched=tuple(sorted(fetched)))
 

@@ -121,6 +121,16 @@ def test_only_the_groups_leave_the_shards(shards, client):
     assert run(client, "LOCK TABLES t READ", "SELECT COUNT(*) FROM t") == [(3999,)]
 
 
+def test_a_page_of_a_join_starts_with_the_broadcast_table(shards, client):
+    run(client, "CREATE TABLE kind (id INT PRIMARY KEY, name CHAR(9)) BROADCAST", "INSERT INTO kind VALUES (1, 'a'), (2, 'b')")
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, kind INT, price INT, KEY (price), KEY (kind, price))")
+    run(client, "INSERT INTO t SELECT seq, 1 + (seq > 30), seq FROM seq_1_to_4000")
+    before = rows_sent(shards)
+    page = "SELECT t.id FROM t JOIN kind k ON k.id = t.kind WHERE k.name = 'a' ORDER BY price DESC, t.id LIMIT 2"
+    assert run(client, page) == [(30,), (29,)]
+    assert rows_sent(shards) - before < 2000
+
+
 WAITING = (
     "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE state LIKE 'Waiting for table%' AND info LIKE '%`relay`.`t`%'"
 )

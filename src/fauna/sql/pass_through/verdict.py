@@ -549,7 +549,8 @@ class _Statements(_Expressions):
         if query.group_by or query.distinct:
             groups = [self._meant(key.expr, query) for key in query.group_by] or [item.expr for item in query.items]
             return "" if tie_breaks.orders_groups(query, order, groups, tables if is_of_tables else {}) else by_all_columns
-        _require(len(tables) == len(named), "a page of a view")  # sorting by all columns would not use its tables' indexes
+        # Sorting by all columns would not use the table's indexes.  It is still cheaper than a planned join.
+        _require(len(tables) == len(named) or ast.Join in self._nodes, "a page of a view")
         return tie_breaks.by_row_keys(query, order, tables) if is_of_tables else by_all_columns
 
     def _meant(self, key: ast.Expr, select: ast.Select) -> ast.Expr:
