@@ -74,6 +74,12 @@ def test_every_type_goes_out_and_back_through_duckdb(importer: Importer, tmp_pat
     assert not duckdb.sql(f"SELECT COUNT(*) FROM (FROM '{out}' EXCEPT ALL FROM '{again}')").fetchall()[0][0]
 
 
+def test_an_interval_is_refused(importer: Importer, tmp_path: Path) -> None:
+    duckdb.sql(f"COPY (SELECT 1 id, INTERVAL 3 DAY span) TO '{tmp_path / 't.parquet'}'")
+    importer.clear()
+    assert "span is an INTERVAL" in importer.run(tmp_path / "t.parquet").told
+
+
 def test_types_that_sql_lacks(importer: Importer, tmp_path: Path) -> None:
     importer.clear()
     values = "[1.10, NULL] a, {'k': 'é', 'd': DATE '2024-01-31'} b, MAP {1: 2} c, '123e4567-e89b-12d3-a456-426614174000'::UUID d"

@@ -642,6 +642,13 @@ def test_one_long_row_in_a_file_without_a_header(importer: Importer) -> None:
     assert importer.texts() == [("1", "2"), ("3", "4")]
 
 
+def test_spaces_around_cells_can_be_kept(importer: Importer) -> None:
+    rows = [(str(number), f"{' ' * (number % 3)}a{' ' * (number % 5 == 0)}") for number in range(1000)]
+    importer.clear()
+    importer.run(importer.file("t.csv", "".join(f"{','.join(row)}\n" for row in [("id", "name"), *rows])), "--keep-spaces")
+    assert importer.texts("SELECT * FROM x.t ORDER BY id") == rows
+
+
 def test_trailing_blank_lines_of_one_column_with_a_quoted_delimiter(importer: Importer) -> None:
     importer.clear()
     assert "empty rows are left out (line 3: '' and 1 more)" in importer.run(importer.file("t.csv", 'name\n"Doe, J"\n\n\n')).told

@@ -58,7 +58,7 @@ _DELIMITERS: Final = {"tab": "\t", "\\t": "\t", "comma": ",", "semicolon": ";", 
 _TABLE_OPTIONS: Final[dict[str, object]] = {
     "skip_bad": False, "round": False, "encoding": None, "delimiter": None, "header": None,
     "header_line": None, "quotes": None, "backslashes": None, "decimal": [], "dates": [], "first_year": None,
-    "type": [], "sheet": None, "rows": None, "skip_lines": [], "sums": None, "formulas": False,
+    "type": [], "sheet": None, "rows": None, "skip_lines": [], "sums": None, "formulas": False, "keep_spaces": False,
 }  # fmt: skip
 _SOURCES: Final[dict[str, tuple[str, tuple[str, ...]]]] = {
     "dump": ("a dump", ("encoding", "skip_bad")),
@@ -89,6 +89,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     text.add_argument("--header-line", metavar="N", type=int, help="line number of the header row")
     text.add_argument("--quotes", action=argparse.BooleanOptionalAction, help="whether quotes enclose cells, as in CSV")
+    text.add_argument("--keep-spaces", action="store_true", help="keep the spaces around unquoted cells")
     text.add_argument("--backslashes", choices=BACKSLASHES,
                       help="how to read backslashes: as ordinary characters (plain), as escapes like MySQL's LOAD DATA "
                            "(escape), or as written by PHP's fputcsv (keep)")  # fmt: skip
@@ -268,7 +269,7 @@ def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress
         args.encoding, _DELIMITERS.get(args.delimiter, args.delimiter), args.header_line or args.header,
         Conventions(marks.pop("", None), orders.pop("", None), marks, orders, args.first_year),
         _by_column("--type", map(_type, args.type)), skipped, args.sums, args.skip_bad, args.add, args.formulas, args.sheet,
-        rows=args.rows, quotes=args.quotes, rounds=args.round, backslashes=args.backslashes,
+        rows=args.rows, quotes=args.quotes, rounds=args.round, backslashes=args.backslashes, keeps_spaces=args.keep_spaces,
         key=tuple(name.strip() for name in args.primary_key.split(",") if name.strip()),
     )  # fmt: skip
     return import_table(link, path, name, _into_table(args), options, progress)

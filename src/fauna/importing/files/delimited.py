@@ -39,7 +39,7 @@ _KEPT: Final = re.compile(r'(\\++"?)|""')
 _ESCAPED: Final = {"n": "\n", "t": "\t", "r": "\r", "0": "\0", "Z": "\x1a", "b": "\b"}
 _SEPARATOR_LINE: Final = re.compile(r"sep=(.)\s*$", re.IGNORECASE)
 EMPTY_ROWS: Final = "empty rows are left out"
-_TRIMMED: Final = "spaces around unquoted cells are removed"
+_TRIMMED: Final = "spaces around unquoted cells are removed; --keep-spaces keeps them"
 _UNESCAPED: Final = "backslashes in quotes are read as escapes; --backslashes keep leaves them in the text"
 _BARE_KEPT: Final = "backslashes outside quotes stay in the text; --backslashes escape reads them as escapes"
 _CONTROLS: Final = r"\n, \t and the like are read as control characters; --backslashes keep leaves them in the text"
@@ -58,6 +58,7 @@ class Format:
     guessed      `backslashes` was detected, so a cell that contradicts it stops the import
     has_sep_line  the first line names the delimiter (Excel's `sep=`)
     quotes       False if quotes are ordinary characters; None if the user has not said
+    keeps_spaces  spaces around an unquoted cell belong to it
     """
 
     delimiter: str
@@ -65,6 +66,7 @@ class Format:
     guessed: bool = False
     has_sep_line: bool = False
     quotes: bool | None = None
+    keeps_spaces: bool = False
 
 
 class _Lines:
@@ -107,7 +109,7 @@ def rows(
     is_wide, next_block = False, SAMPLE_LINES
     quoting = _Quoting(form, notices)
     for number, line in numbered:
-        if line.isspace() and form.delimiter not in line:
+        if line.isspace() and form.delimiter not in line and not (form.keeps_spaces and not is_wide and line.strip("\r\n")):
             blank = blank or number
             continue
         if form.backslashes == "escape" and not form.guessed and line.endswith(("\r", "\r\n")):
@@ -122,7 +124,7 @@ def rows(
             is_wide = is_wide or isinstance(row, list) and len(row) > 1
             yield number if numbered.last == number else LineRange(number, numbered.last), row
         else:
-            cells = [_plain(cell, number, notices) for cell in line.rstrip("\r\n").split(form.delimiter)]
+            cells = [_plain(cell, number, form, notices) for cell in line.rstrip("\r\n").split(form.delimiter)]
             is_wide = is_wide or len(cells) > 1
             if cells.count(None) < len(cells) or NULL in line:
                 yield number, cells
@@ -156,8 +158,8 @@ class _Quoting:
             self._notices.add(_MIXED_QUOTES, number, line.strip())
 
 
-def _plain(cell: str, number: int, notices: Notices) -> str | None:
-    text = cell.strip()
+def _plain(cell: str, number: int, form: Format, notices: Notices) -> str | None:
+    text = cell if form.keeps_spaces else cell.strip()
     if len(text) != len(cell):
         notices.add(_TRIMMED, number, cell)
     return None if text == NULL else text or None
@@ -190,10 +192,10 @@ def _cell_by_cell(
                 notices.add(_TRIMMED, number, cell)
         elif form.backslashes == "escape" and not form.guessed:
             cell, line, end = _unquoted(line, at, number, more, form, name)
-            cells.append(_unescaped(cell, number, notices))
+            cells.append(_unescaped(cell, number, form, notices))
         else:
             end = line.find(delimiter, at)
-            cells.append(bare := _plain(line[at:end] if end >= 0 else line[at:].rstrip("\r\n"), number, notices))
+            cells.append(bare := _plain(line[at:end] if end >= 0 else line[at:].rstrip("\r\n"), number, form, notices))
             if form.guessed and bare and "\\" in bare:
                 notices.add(_BARE_KEPT, number, bare)
         if end < 0:
@@ -220,11 +222,11 @@ def _unquoted(line: str, at: int, number: int, more: Iterator[tuple[int, str]], 
         (_, line), at = next(more, (0, "")), 0
 
 
-def _unescaped(cell: str, number: int, notices: Notices) -> str | None:
+def _unescaped(cell: str, number: int, form: Format, notices: Notices) -> str | None:
     """Decode an unquoted cell.  Spaces around it are removed unless they are escaped."""
     text = cell.rstrip()
     ends_escaped = (len(text) - len(text.rstrip("\\"))) % 2
-    found = cell.lstrip() if ends_escaped else _plain(cell, number, notices)
+    found = cell.lstrip() if ends_escaped and not form.keeps_spaces else _plain(cell, number, form, notices)
     return found and _BARE_ESCAPE.sub(lambda escape: _ESCAPED.get(escape[1], escape[1]), found)
 
 

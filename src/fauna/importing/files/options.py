@@ -25,6 +25,7 @@ class TableOptions:
     rounds       let an existing column round or truncate values instead of stopping
     key          the columns of a new table's primary key; NAME=auto adds an AUTO_INCREMENT column
     backslashes  one of `delimited.BACKSLASHES`
+    keeps_spaces  spaces around an unquoted cell belong to it
     """
 
     encoding: str | None = None
@@ -43,6 +44,7 @@ class TableOptions:
     rounds: bool = False
     key: tuple[str, ...] = ()
     backslashes: str | None = None
+    keeps_spaces: bool = False
 
     @property
     def skipped_columns(self) -> set[str]:

@@ -46,6 +46,8 @@ def _opened(path: Path, name: str) -> Iterator[Any]:
 def columns(path: Path, name: str) -> list[tuple[str, str]]:
     """Return the name of each column, and its type as --type would give it."""
     with _opened(path, name) as file:
+        for column in [each for each in file.schema if each.converted_type == "INTERVAL"]:  # Arrow returns their raw bytes
+            raise InterfaceError(0, f"{name}: {column.path} is an INTERVAL, which SQL cannot store; write it as text or seconds")
         return [(field.name, _sql_type(field.type)) for field in file.schema_arrow]
 
 

@@ -199,6 +199,7 @@ def _delimited(file: TextFile, options: TableOptions) -> TableSource:
     form = delimited.recognised(
         file.lines(), file.name, options.delimiter, quotes=options.quotes, backslashes=options.backslashes
     )
+    form = replace(form, keeps_spaces=options.keeps_spaces)
     source = _laid_out(file.name, lambda notices, _: delimited.rows(file.pieces(), form, file.name, notices), {}, options)
     if source.layout.width > 1:
         source.recognised["delimiter"] = DELIMITERS.get(form.delimiter, form.delimiter)
