@@ -132,7 +132,7 @@ class StatementApplier:
         tables = {name for name in names if name[1]}
         erased = () if _keeps_values(statement) else [name for name in tables & state.unverified if self._has_rows(name)]
         if tables and (in_group or state.horizon or erased or tables & state.stale.union(state.uncomputed)):
-            self._mark_stale(names, "it was altered again before it could be compared with the source")
+            self._mark_stale(names, "it was altered while its rows were not confirmed")
         created = (
             (statement.table.schema or query.database, statement.table.name) if isinstance(statement, ast.CreateTable) else None
         )
