@@ -26,6 +26,7 @@ _NO_TEXT: Final = {
     rb"PAR1[\0-\x1f]": "a compressed Parquet file; unpack it first",
     rb"(?s).{257}ustar(?:  )?\0": "a tar archive; unpack it first",
 }
+_LINE_BYTES_MAX: Final = 1 << 14
 _SHOWN_CHARS: Final = 40
 
 
@@ -110,10 +111,18 @@ def _sample_of(path: Path, name: str) -> tuple[int, bytes, bool]:
                         has_utf8 = has_utf8 or not line.isascii()
                     elif (new := line.translate(None, known)) or len(sample) < SAMPLE_BYTES:  # a new byte may rule out a set
                         first, known = first or number, known + bytes(set(new))
-                        start = max(line.find(new[:1]) - 1000, 0)
-                        sample += line[start and line.find(b" ", start, start + 1000) + 1 :][:SAMPLE_BYTES]
+                        sample += line if len(line) <= _LINE_BYTES_MAX else _around(line, new)
             count += piece.count(b"\n")
     return first, sample, has_utf8
+
+
+def _around(line: bytes, wanted: bytes) -> bytes:
+    """Return the words of a long line around the first occurrence of each of these bytes."""
+    parts = []
+    for at in sorted(map(line.find, set(wanted))):
+        start, end = max(at - 500, 0), at + 500
+        parts.append(line[line.find(b" ", start, at) + 1 or start : max(line.find(b" ", end, end + 500), end)] + b"\n")
+    return b"".join(parts)
 
 
 def _is_utf8(text: bytes) -> bool:
