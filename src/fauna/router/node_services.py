@@ -51,11 +51,10 @@ class NodeServices:
             session.zone,
             session.instance.secrets.settle_shared,
         )
-
-        def connect(shard: int) -> RowLink:
-            return RowLink(self._shards.groups[shard].target, session, shard)
-
-        return ShardedStore(connect, self._engines, view, self._shards.coordination)
+        shards = self._shards
+        return ShardedStore(
+            lambda shard: RowLink(shards.groups[shard].target, session, shard), self._engines, view, shards.coordination
+        )
 
     def ask_shard(self, shard: int, query: str) -> Sequence[RawRow]:
         if not self._shards.is_up(shard):

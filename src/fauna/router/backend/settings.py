@@ -36,9 +36,6 @@ SHARED: Final = frozenset([
 ]) | {"character_set_database"}  # fmt: skip
 _READ_ONLY: Final = "transaction_read_only"
 _SNAPSHOT_CHECK: Final = "innodb_snapshot_isolation"
-# The snapshot check is recorded even if ON: a SET STATEMENT of it ends an earlier OFF, which must then be sent again.  The others
-# can change only between transactions; the last matters because a sequence is written outside the row store's transactions.
-_OF_ROW_STORE: Final = (_SNAPSHOT_CHECK, "autocommit", "transaction_isolation", _READ_ONLY)
 _ALWAYS: Final = ("sql_mode", "time_zone", _SNAPSHOT_CHECK, "autocommit", "transaction_isolation")
 
 
@@ -72,8 +69,14 @@ class SharedSettings:
 
     def for_row_store(self, current: Mapping[str, str], *, in_transaction: bool) -> Mapping[str, str]:
         """Return the assignments that the row store's statements depend on, which are always valid."""
-        names = _OF_ROW_STORE[: 1 if in_transaction else 4 if _READ_ONLY in current else 3]
-        return _of_row_store(current.get(NAMES, ""), *map(self._session.variables.values.__getitem__, names))
+        # ON is recorded too: a SET STATEMENT of this variable ends an earlier OFF, which must then be sent again.
+        names = [_SNAPSHOT_CHECK]
+        if not in_transaction:
+            names += "autocommit", "transaction_isolation"
+            if _READ_ONLY in current:  # a sequence is written outside the row store's transactions
+                names.append(_READ_ONLY)
+        values = self._session.variables.values
+        return _of_row_store(current.get(NAMES, ""), *[(name, values[name]) for name in names])
 
     def _assigned(self, names: Iterable[str]) -> dict[str, str]:
         values = self._session.variables.values
@@ -94,11 +97,11 @@ class SharedSettings:
 
 
 @lru_cache(maxsize=64)
-def _of_row_store(names: str, *values: object) -> Mapping[str, str]:
-    """Return the assignments of the first variables of `_OF_ROW_STORE`, for a connection that has these `names`."""
+def _of_row_store(names: str, *variables: tuple[str, object]) -> Mapping[str, str]:
+    """Return the assignments of these variables, and of utf8mb4 unless the connection's `names` already select it."""
     is_utf8 = names.startswith("NAMES utf8mb4 ") and "character_set_results" not in names
     is_utf8 = is_utf8 and ("collation_connection" not in names or "collation_connection=utf8mb4" in names)
-    wanted = {name: _assignment(name, _written(value)) for name, value in zip(_OF_ROW_STORE, values, strict=False)}
+    wanted = {name: _assignment(name, _written(value)) for name, value in variables}
     return wanted if is_utf8 else {NAMES: UTF8MB4, **wanted}
 
 
